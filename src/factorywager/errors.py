@@ -356,8 +356,10 @@ def understood(error: BaseException) -> BaseException:
     """
     if isinstance(error, OSError) and out_of_files(error.errno):
         return PlatformError("too many open files", hint=CLOSE_FILES, native=error.errno)
-    if isinstance(error, ImportError) and sys.meta_path is None:
-        text = "cannot import a required module, because Python is shutting down"
+    # At its exit, Python also removes `open` from the builtins, and starts no thread.
+    if isinstance(error, (ImportError, NameError, RuntimeError)) and sys.meta_path is None:
+        need = "import a required module" if isinstance(error, ImportError) else "open a file or start a thread"
+        text = f"cannot {need}, because Python is shutting down"
         return UnavailableError.for_now(text, hint="make the call earlier, for example in an `atexit` function")
     if isinstance(error, ImportError) and "interpreter" in error.msg:  # PyO3's text, or Python's
         text = f"this store can only be used by one interpreter per process ({error.msg})"

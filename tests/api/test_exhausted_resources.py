@@ -196,6 +196,45 @@ sys.modules["last"] = Last(cached.get)
     assert _run(program, tmp_path / "vault") == ["one"]
 
 
+# The last collection comes after Python has removed `open` from the builtins.
+_IN_A_CYCLE = 'sys.modules["last"].cycle = sys.modules["last"]'
+
+
+def test_finalizer_at_exit_can_be_the_first_to_fill_a_cache(tmp_path: Path) -> None:
+    program = f"""{_AT_THE_END}
+from factorywager.blocking import Secrets
+with Secrets(cache=60) as earlier:
+    earlier.get(SERVICE, "token")  # imports the modules
+cached = Secrets(cache=60)
+cached.get(SERVICE, "absent")
+sys.modules["last"] = Last(cached.get)
+{_IN_A_CYCLE}
+"""
+    assert _run(program, tmp_path / "vault") == ["one"]
+
+
+@pytest.mark.parametrize("action", ["open(os.devnull)", "yield request"])
+def test_finalizer_at_exit_gets_an_error_if_it_needs_a_file_or_a_program(tmp_path: Path, action: str) -> None:
+    """Python 3.11 would wait forever for the thread that reads the program's errors."""
+    program = f"""{_AT_THE_END}
+import os
+from factorywager.flow import Deadline, blocking
+from factorywager.system.processes import Command, RunProcess
+
+def flow():
+    request = RunProcess(Command([sys.executable, "-Sc", ""], {{}}), Deadline(30))
+    {action}
+    yield from ()
+
+blocking.run(flow())
+sys.modules["last"] = Last(lambda *_: blocking.run(flow()))
+{_IN_A_CYCLE}
+"""
+    (said,) = _run(program, tmp_path / "vault")
+    assert said.startswith("UnavailableError: ")
+    assert "Python is shutting down" in said
+
+
 @pytest.mark.parametrize("name", ["stdin", "stderr"])
 def test_get_works_if_sys_stdin_or_stderr_was_deleted(name: str, tmp_path: Path) -> None:
     program = f'import sys\ndel sys.{name}\nprint(attempt(secrets.get, SERVICE, "token"))'

@@ -10,15 +10,22 @@ import threading
 from collections.abc import Callable
 
 
-def start_daemon_thread(function: Callable[[], object], name: str) -> None:
+def reject_during_shutdown() -> None:
+    """Raise `RuntimeError` if Python is shutting down, when version 3.11 would wait forever for a thread to start."""
+    if sys.is_finalizing():
+        raise RuntimeError("cannot start a thread, because Python is shutting down")
+
+
+def start_daemon_thread(function: Callable[[], object], name: str) -> threading.Thread:
     """Run a function on a new daemon thread.
 
     Raises:
         RuntimeError: the user's limit of threads is reached, or Python is shutting down.
     """
-    if sys.is_finalizing():  # Python 3.11 would wait forever for the thread to start
-        raise RuntimeError("cannot start a thread, because Python is shutting down")
-    threading.Thread(target=function, name=f"factorywager-{name}", daemon=True).start()
+    reject_during_shutdown()
+    thread = threading.Thread(target=function, name=f"factorywager-{name}", daemon=True)
+    thread.start()
+    return thread
 
 
 class Timer:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import io
 import mmap
 import os
 import sys
@@ -132,7 +133,7 @@ def _map_secret_memory(size: int) -> mmap.mmap | None:
 def _prefault_pages(pages: memoryview) -> bool:
     """Fault in new pages by reading /dev/zero into them, so that a denial is EFAULT instead of SIGBUS."""
     try:
-        with open("/dev/zero", "rb", buffering=0) as zeros:
+        with io.FileIO("/dev/zero") as zeros:  # a `__del__` at exit has no `open`
             return zeros.readinto(pages) == len(pages)
     except OSError:
         return False

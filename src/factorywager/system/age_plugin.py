@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import os
 import re
-import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from typing import Final, Protocol
 
 from factorywager.errors import AuthenticationError, LockedError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
+from factorywager.flow.threads import start_daemon_thread
 from factorywager.formats.age.file import MAX_HEADER_SIZE, encode_stanza
 from factorywager.formats.age.keys import KEY_BYTES, Stanza, decode_base64
 from factorywager.formats.age.plugins import PluginIdentity, PluginRecipient
@@ -223,8 +223,7 @@ class _Connection:
             with suppress(OSError, ValueError):  # it has exited, which `receive` reports
                 self._child.write("".join(map(encode_stanza, stanzas)).encode())
 
-        writer = threading.Thread(target=write, daemon=True)  # a plugin that does not read must not block us
-        writer.start()
+        writer = start_daemon_thread(write, "age-plugin")  # a plugin that does not read must not block us
         writer.join(self._deadline.remaining())
 
     def receive(self) -> Iterator[Stanza]:

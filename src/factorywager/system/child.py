@@ -16,6 +16,7 @@ from types import TracebackType
 from typing import IO, TYPE_CHECKING, Final, Literal
 
 from factorywager.flow.request import Deadline
+from factorywager.flow.threads import reject_during_shutdown, start_daemon_thread
 
 from .files.descriptor import make_reader, wait_readable
 from .start import start_process
@@ -70,6 +71,7 @@ class ChildProcess:
             stdin = input_source._output
         elif input_source is not None:
             stdin = subprocess.PIPE
+        reject_during_shutdown()  # before the program can change anything
         errors = subprocess.STDOUT if merge_stderr else subprocess.PIPE if capture_stderr else subprocess.DEVNULL
         self._process = start_process(command, stdin, subprocess.PIPE, errors, flags=_DETACH_FLAGS | _SUSPENDED)
         self._job: Job | None = None
@@ -293,9 +295,7 @@ class ChildProcess:
             thread.join(_DRAIN_TIMEOUT)
 
     def _in_thread(self, function: Callable[[], None]) -> None:
-        thread = threading.Thread(target=function, name=f"factorywager-{self.name}", daemon=True)
-        thread.start()
-        self._threads.append(thread)
+        self._threads.append(start_daemon_thread(function, self.name))
 
     def _feed_stdin(self, data: bytes) -> None:
         """Write its standard input, on a thread: the program may answer before it has read everything."""

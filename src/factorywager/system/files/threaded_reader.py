@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from typing import Final
 
 from factorywager.flow.request import Deadline
+from factorywager.flow.threads import start_daemon_thread
 from factorywager.model.locked import LockedBuffer
 
 _LARGEST_READ: Final = 1 << 16  # bytes; more than a pipe holds on Windows
@@ -63,5 +63,5 @@ class ThreadedReader:
             except Exception as error:  # noqa: BLE001 - raised by `read_into`
                 self._results.put(error)
 
-        threading.Thread(target=fill_buffer, name="factorywager-read", daemon=True).start()
+        start_daemon_thread(fill_buffer, "read")
         return buffer
