@@ -132,6 +132,13 @@ def check_library(expected, **options):
         pytest.param(BY_MODE, {".env": BASE, ".env.test": OTHER}, ".env .env.test", {"is_test": True}, id="test"),
         pytest.param(BY_MODE, {".env": BASE, ".env.test": OTHER}, ".env", {"is_test": True}, id="test-not-imported"),
         pytest.param(ONLY_BASE, {".env": BASE, ".env.test": OTHER}, ".env .env.test", {}, id="no-test"),
+        pytest.param(
+            "import dotenv\nfor end in ('local', 'development'):\n    dotenv.load_dotenv(f'.env.{end}')\n",
+            {".env.local": BASE, ".env.development": OTHER},
+            ".env.local .env.development",
+            {"APP_ENV": "development"},
+            id="local-over-development",
+        ),
         pytest.param(BY_MODE, {".env": BASE, ".env.eu": OTHER}, ".env .env.eu", {"APP_ENV": "eu"}, id="mode"),
     ],
 )

@@ -27,10 +27,14 @@ def list_stronger_files(layout: DotenvLayout, router: VariableRouter) -> list[Do
     files = _list_mode_files(layout, router)
     local = _find_local_file(layout)
     if local is not None:
-        # The tests' file stays first, so that tests never get the development database.
         files.append(local)
-        files.sort(key=lambda file: not is_for(file, TEST) and not file.is_local)
+        files.sort(key=yields_to_local)
     return [file for file in files if layout.may_read_values(file)]
+
+
+def yields_to_local(file: DotenvFile) -> bool:
+    """Whether ``.env.local`` overrides a file. It does not for other modes: tests must not get a developer's values."""
+    return is_for(file, _DEVELOPMENT) and not file.is_local
 
 
 def list_weaker_files(layout: DotenvLayout) -> list[DotenvFile]:

@@ -12,7 +12,7 @@ from factorywager.project.dotenv.syntax.loaders import LOADERS_EXPANDING_FROM_FI
 from factorywager.project.dotenv.usage.modes import TEST
 from factorywager.project.dotenv.values import list_used_variables
 
-from .library_files import is_for, list_stronger_files, list_weaker_files
+from .library_files import is_for, list_stronger_files, list_weaker_files, yields_to_local
 from .line_reader import LineReader
 from .python_syntax import expand_template, has_reference_text, read_templates
 from .routing import VariableRouter
@@ -128,6 +128,9 @@ class LibraryLines:
             if self._is_kept(name) or (name in declared and not self._may_replace(layout, file, name)):
                 continue
             if is_weak and (layout.find_primary_file(name) is not None or name in layout.table.variables):
+                continue
+            base_file = layout.find_base_file(name)
+            if base_file is not None and base_file.is_local and yields_to_local(file):
                 continue
 
             base = layout.find_base_line(name)
