@@ -44,11 +44,10 @@ def vault(home: Filling) -> None:
     home.check("entries", Line(VALUES), Line([*VALUES, "--service", "com.example.odd"]))
     home.check("bytes", Line(["get", "bytes", "--service", "com.example.odd", "--no-newline"]))
     home.check("the guide's entries", Line(["get-token"]), Line(["get-db", "--url"]), Line(["get-db", "--json"]))
-    family = [] if home.knows("history") else ["vault"]
     home.check(
         "history, vault",
-        Line([*family, "history", "changed", "--json"]),
-        Line([*family, "restore", "changed", "7"]),
+        Line(["history", "changed", "--json"]),
+        Line(["restore", "changed", "7"]),
         Line(["get", "changed"]),
         Line(["set", "changed"], stdin="made-up-last"),
         Line(["get", "changed"]),
@@ -157,10 +156,7 @@ def reports(home: Filling) -> None:
     for name, which in {"reports": "report", "forged reports": "forged"}.items():
         files = (f"reports/{which}.{form}" for form in ("json", "html", "txt"))
         home.check(name, *(Line(["prove", "--verify", file], "", without=None) for file in files))
-    if home.knows("scan", "--write-baseline"):
-        home.do("scan", "leaky", "--write-baseline", "reports/baseline.json", at="")
-    else:
-        home.write("reports/baseline.json", home.do("scan", "leaky", "--json", at="", status=20).out.decode())
+    home.do("scan", "leaky", "--write-baseline", "reports/baseline.json", at="")
     home.check(
         "baseline",
         Line(["scan", "leaky"], "", without=None),

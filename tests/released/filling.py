@@ -1,7 +1,4 @@
-"""`Filling`: a released program at work in an empty home, as its user would have it work.
-
-What the program knows is asked of itself: commands and options that it does not have are left out.
-"""
+"""`Filling`: a released program at work in an empty home, as its user would have it work."""
 
 from __future__ import annotations
 
@@ -69,13 +66,6 @@ class Filling:
             folder.mkdir(mode=0o700)
 
     # --- what its user does -------------------------------------------------------------------
-
-    @functools.cache  # noqa: B019 - there is one
-    def knows(self, *words: str) -> bool:
-        """Whether the program has this command, or the option that comes last."""
-        option = words[-1].startswith("--")
-        done = self._run(Line([*words[: len(words) - option], "--help"]))
-        return done.status == 0 and (not option or words[-1] in done.out.decode())
 
     def do(
         self, *words: str, at: str = "home", env: Mapping[str, str] = {}, stdin: str = "", status: int = 0

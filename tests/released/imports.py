@@ -17,15 +17,12 @@ _PRINT = ("--", "printenv", "SESSION_SECRET", "DB_PASSWORD", "DATABASE_URL", "PO
 
 
 def fill(home: Filling) -> None:
-    """All of it, as far as the program knows it."""
-    if home.knows("import"):
-        import_project(home)
-        import_profile(home)
-        migrate_folder(home)
-    if home.knows("revoke"):
-        revoke_value(home)
-    if home.knows("vault", "backup"):
-        back_up(home)
+    """All of it."""
+    import_project(home)
+    import_profile(home)
+    migrate_folder(home)
+    revoke_value(home)
+    back_up(home)
 
 
 def import_project(home: Filling) -> None:

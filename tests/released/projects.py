@@ -72,17 +72,12 @@ esac
 
 
 def fill(home: Filling) -> None:
-    """All of it, as far as the program knows it."""
-    if home.knows("rotate"):
-        rotation(home)
-    if home.knows("history"):
-        history(home)
-    if home.knows("allow"):
-        project(home)
-    if home.knows("integrate"):
-        other_programs(home)
-    if home.knows("audit", "on"):
-        audit(home)
+    """All of it."""
+    rotation(home)
+    history(home)
+    project(home)
+    other_programs(home)
+    audit(home)
 
 
 def rotation(home: Filling) -> None:

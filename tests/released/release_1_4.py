@@ -32,15 +32,14 @@ _MONOREPO = {
 
 
 def fill(home: Filling) -> None:
-    """All of it, if the program is 1.4.0 or later."""
-    if home.knows("protect"):
-        import_monorepo(home)
-        copy_team_secret(home)
-        integrate_tools(home)
-        index_backups(home)
-        start_checklist(home)
-        run_sandboxes(home)
-        protect_values(home)
+    """All of it."""
+    import_monorepo(home)
+    copy_team_secret(home)
+    integrate_tools(home)
+    index_backups(home)
+    start_checklist(home)
+    run_sandboxes(home)
+    protect_values(home)
 
 
 def import_monorepo(home: Filling) -> None:

@@ -23,14 +23,13 @@ _PRODUCTION = "STRIPE_KEY=made-up-live-0Do5nM26\nMAIL_PASSWORD=made-up-mail-1Ep6
 
 
 def fill(home: Filling) -> None:
-    """All of it, if the program is 1.5.0 or later."""
-    if home.knows("push"):
-        push_to_command(home)
-        push_to_github(home)
-        remember_keyring(home)
-        remember_fallback(home)
-        move_projects(home)
-        allow_shell(home)
+    """All of it."""
+    push_to_command(home)
+    push_to_github(home)
+    remember_keyring(home)
+    remember_fallback(home)
+    move_projects(home)
+    allow_shell(home)
 
 
 def push_to_command(home: Filling) -> None:

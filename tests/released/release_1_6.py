@@ -64,15 +64,14 @@ _COMPOSE = """services:
 
 
 def fill(home: Filling) -> None:
-    """All of it, if the program is 1.6.0 or later."""
-    if home.knows("team", "restrict", "--dry-run"):
-        restrict_profile(home)
-        remove_member(home)
-        own_service(home)
-        push_to_destination(home)
-        skip_on_host(home)
-        install_hooks(home)
-        guard_compose(home)
+    """All of it."""
+    restrict_profile(home)
+    remove_member(home)
+    own_service(home)
+    push_to_destination(home)
+    skip_on_host(home)
+    install_hooks(home)
+    guard_compose(home)
 
 
 def restrict_profile(home: Filling) -> None:
