@@ -97,7 +97,7 @@ class ReferenceVariables:
             loaders_to_preload.append(LOADERS["node"]._replace(preloadable=can_preload))
 
         if value:
-            self._warn_if_unexpanded(file, name, loaders_to_preload)
+            self._warn_if_unexpanded(layout, file, name, loaders_to_preload)
 
         if encoded_value is None:
             raise _make_altered_error(self._resolver, file, name)
@@ -106,13 +106,18 @@ class ReferenceVariables:
         if encoded_value != value:
             self._secrets_to_mask.append((name, encoded_value))
 
-    def _warn_if_unexpanded(self, file: DotenvFile, name: str, loaders_to_preload: Sequence[DotenvLoader]) -> None:
+    def _warn_if_unexpanded(
+        self, layout: DotenvLayout, file: DotenvFile, name: str, loaders_to_preload: Sequence[DotenvLoader]
+    ) -> None:
         """Warn if a loader needs a preload script to expand a reference, and none works for it."""
         unsupported_loaders = [loader for loader in loaders_to_preload if not loader.preloadable]
         if unsupported_loaders:
             fact = f"{unsupported_loaders[0].title} cannot expand the reference for"
             result = f"in {format_path(file.path)}, so it gets no value"
             if unsupported_loaders[0].overrides:  # the line wins over the plain variable
+                from factorywager.project.dotenv.checks.refusals import refuse_reference_text
+
+                refuse_reference_text(layout, self._request, file, name)
                 result = f"in {format_path(file.path)}, and passes its text on; delete that line"
             self._request.warn(VariableWarning(name, lambda names: f"{fact} {join_first(names)} {result}"))
 
