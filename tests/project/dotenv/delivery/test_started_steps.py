@@ -87,6 +87,7 @@ def _write_apps(shop: Checkout) -> None:
         ("nx affected test", False),
         ("npm test --workspaces", False),
         ("make test", False),
+        ("pytest --ignore apps/web", False),
     ],
 )
 def test_an_app_s_test_file_keeps_the_root_s_secret_only_from_commands_that_may_start_its_tests(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -29,6 +30,7 @@ _TEST_RUNNERS: Final = {
     r"cargo (?:test|nextest)": (".rs",),
     r"(?:dotnet|mix) test": (),
 }
+_MAY_TAKE_VALUE: Final = r"-(?![xvqs]+$|-$)[^=]+"
 _BRANCH: Final = r"(?m)^\s*(?:if|case|while|for|function)\b|\(\)\s*\{|\|\||\]\s*&&"
 
 
@@ -40,7 +42,9 @@ class Step(NamedTuple):
 
     def list_paths(self) -> list[str]:
         """Return the existing files and folders that it names, as in ``pytest api`` or ``go test ./api/...``."""
-        words = [word.strip("'\"").removesuffix("...").partition("::")[0] for word in self.line.split()[1:]]
+        # The value of an option, as in `--ignore api`, selects nothing.
+        operands = [word for before, word in pairwise(self.line.split()) if not re.fullmatch(_MAY_TAKE_VALUE, before)]
+        words = [word.strip("'\"").removesuffix("...").partition("::")[0] for word in operands]
         paths = [os.path.normpath(os.path.join(self.folder, word)) for word in words if word != "test"]
         return list(filter(os.path.exists, paths))
 
