@@ -5,11 +5,15 @@ from __future__ import annotations
 import os
 import re
 from contextlib import suppress
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
+from factorywager.model.home import default_vault_directory
 from factorywager.model.paths import identify_path
 
 from .host_environment import detect_host_environments
+
+if TYPE_CHECKING:
+    from factorywager.model.settings import Settings
 
 _MOUNTS: Final = "/proc/self/mounts"  # see fstab(5); `os.path.ismount` misses a bind mount from the same device
 
@@ -32,6 +36,11 @@ def is_on_container_volume(path: str) -> bool:
             if real_path.startswith(folder + b"/"):
                 kinds[folder] = kind
     return bool(kinds) and kinds[max(kinds, key=len)] not in (b"tmpfs", b"ramfs")
+
+
+def outlives_vault(path: str, settings: Settings | None = None) -> bool:
+    """Whether the user's vault is deleted with the container that this process is in, while a path is not."""
+    return is_on_container_volume(path) and not is_on_container_volume(default_vault_directory(settings))
 
 
 def _is_in_container() -> bool:

@@ -109,8 +109,8 @@ def test_a_grep_pattern_that_may_backtrack_is_not_evaluated(tmp_path: Path) -> N
 def test_import_and_check_warn_until_the_advice_is_followed(command: CommandLine) -> None:
     files = {".env": f"API_TOKEN={SECRET}\n", "start.sh": f"{USUAL}\n"}
     for said in (
-        import_files(command, files, "--dry-run"),
-        import_files(command, {}),
+        import_files(command, files, "--dry-run", "--only", "API_TOKEN"),
+        import_files(command, {}, "--only", "API_TOKEN"),
         command.fw("check").err,
     ):
         assert said.count("warning:") == said.count("warning: start.sh:1 uses `export $(…)` on .env") == 1

@@ -39,7 +39,7 @@ def mounted(command, tmp_path):
 
 @pytest.mark.parametrize(
     ("words", "question"),
-    [("import", "/choose]: "), ("import .mcp.json", "]: "), ("secret migrate --replace", "Migrate which?")],
+    [("import .mcp.json", "]: "), ("secret migrate --replace", "Migrate which?")],
 )
 def test_import_prompt_in_a_container_warns_and_defaults_to_moving_nothing(mounted, words, question):
     with closing(Shell(mounted.env, mounted.directory)) as shell:
@@ -48,10 +48,20 @@ def test_import_prompt_in_a_container_warns_and_defaults_to_moving_nothing(mount
     assert {name: read(mounted, name) for name in FILES} == FILES
 
 
+def test_import_leaves_the_secrets_until_the_vault_is_on_a_container_volume(mounted, tmp_path):
+    mounted.env["FACTORYWAGER_HOME"] = str(tmp_path / "database")
+    assert "this container would delete the vault" in mounted.shell(f"{FW} import", status=20).err
+    assert SECRET in read(mounted, ".env")
+
+    mounted.env["FACTORYWAGER_HOME"] = str(tmp_path / "data")
+    mounted.shell(f"{FW} import")
+    assert SECRET not in read(mounted, ".env")
+
+
 @pytest.mark.parametrize(("folder", "is_warned"), [("data", False), ("database", True)])
 def test_scripted_import_and_check_warn_if_the_vault_is_not_on_a_container_volume(mounted, tmp_path, folder, is_warned):
     mounted.env["FACTORYWAGER_HOME"] = str(tmp_path / folder)
-    for words in ("import", "check"):
+    for words in ("import --only API_TOKEN", "check"):
         done = mounted.shell(f"{FW} {words}")
         assert done.err.count(WARNING) == is_warned
         assert "code ." not in done.err

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from factorywager.model.home import default_vault_directory
 from factorywager.project.migrated.file_records import FileTreatment
-from factorywager.stores.container_volumes import is_on_container_volume
+from factorywager.stores.container_volumes import outlives_vault
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -23,9 +22,7 @@ TEMPORARY_VAULT: Final = (
 
 def is_vault_temporary(session: Session, paths: Iterable[str | None]) -> bool:
     """Whether the store ends with this container, while one of these files does not."""
-    if not any(path and is_on_container_volume(path) for path in set(paths)):
-        return False
-    return session.store == "vault" and not is_on_container_volume(default_vault_directory(session.settings))
+    return any(path and outlives_vault(path, session.settings) for path in set(paths)) and session.store == "vault"
 
 
 def warn_of_temporary_vault(session: Session, jobs: Iterable[MigrationJob]) -> bool:

@@ -21,7 +21,8 @@ from factorywager.model.ref import variable_to_entry_name
 from factorywager.model.reference import is_reference
 from factorywager.model.shell import quote_argument
 from factorywager.project.dotenv.layout import DotenvFile
-from factorywager.project.dotenv.syntax.file_names import parse_mode
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name, parse_mode
+from factorywager.project.dotenv.syntax.profile_names import suggest_profile
 from factorywager.project.folder_services import plan_service_record
 from factorywager.project.manifest import conversion
 from factorywager.project.migrated.file_records import FileTreatment
@@ -113,7 +114,7 @@ def plan_encrypted(
     chosen: dict[str | None, list[ChosenValue]] = {}
     for source in sources:
         filename = source.given_path or ""
-        mode = parse_mode(sops.strip_marker(os.path.basename(filename))) or profile
+        mode = _find_profile(filename, target, profile)
         wanted, skipped_in_file = _select_values(source, target, selection)
         skipped += skipped_in_file
 
@@ -140,6 +141,16 @@ def plan_encrypted(
         if target.manifest_file is None and target.service != shared:
             side_files += filter(None, [plan_service_record(target.folder, target.service)])
     return EncryptedPlan(target, _make_jobs(target, chosen, side_files), skipped, manifest)
+
+
+def _find_profile(filename: str, target: ImportTarget, selected: str | None) -> str | None:
+    """Return the profile of a file's values: ``prod`` for ``.env.prod.enc``, and for ``prod.enc.env`` by default."""
+    name = sops.strip_marker(os.path.basename(filename))
+    if profile := parse_mode(name) or selected:
+        return profile
+    if not is_dotenv_name(name):
+        return None
+    return suggest_profile(name, () if target.project is None else target.project.profiles) or None
 
 
 def _select_values(

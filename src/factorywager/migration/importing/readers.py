@@ -168,14 +168,20 @@ class RepositorySurvey:
 
     def find_overriding_reader(self, path: str) -> DotenvReader | None:
         """A loader of the app that prefers this file to the environment."""
-        file_first = {name for name, loader in LOADERS.items() if loader.overrides or loader.ignores_environment}
-        for reader in self.find_readers(path):
-            # Viper's Unmarshal needs a line in the file for each variable, but may still prefer the variable's value.
-            if reader.loader == "viper" and lets_environment_override_viper(self._tree.read_text(reader.evidence)):
-                continue
-            if reader.loader in file_first - _EXTERNAL_LOADERS:
-                return reader
-        return None
+        return next(filter(self._prefers_file, self.find_readers(path)), None)
+
+    def is_file_always_preferred(self, path: str) -> bool:
+        """Whether the app's source code calls loaders for this file, and each one prefers it to the environment."""
+        own = [reader for reader in self.find_readers(path) if reader.loader not in (*_EXTERNAL_LOADERS, *RUNNERS)]
+        in_code = [reader for reader in own if reader.evidence.rpartition(".")[2] in LANGUAGES]
+        return bool(in_code) and all(map(self._prefers_file, own))
+
+    def _prefers_file(self, reader: DotenvReader) -> bool:
+        # Viper's Unmarshal needs a line in the file for each variable, but may still prefer the variable's value.
+        if reader.loader == "viper" and lets_environment_override_viper(self._tree.read_text(reader.evidence)):
+            return False
+        loader = None if reader.loader in _EXTERNAL_LOADERS else LOADERS.get(reader.loader)
+        return loader is not None and (loader.overrides or loader.ignores_environment)
 
     def find_shell_readers(self, path: str) -> list[str]:
         """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
@@ -303,7 +309,8 @@ class RepositorySurvey:
 
     def _format_caveat(self, use: LoaderUse, caveat: Caveat, path: str) -> Caveat:
         evidence, file = make_relative_path(use.evidence, self.top), make_relative_path(path, self.top)
-        return caveat._replace(text=caveat.text.format(evidence=evidence, file=file))
+        text, loss = (template.format(evidence=evidence, file=file) for template in (caveat.text, caveat.loss))
+        return caveat._replace(text=text, loss=loss)
 
     def _find_runners(self, folder: str) -> Iterator[DotenvReader]:
         """The task runners of a folder that filter the environment."""

@@ -12,10 +12,10 @@ from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.model import Ref, Secret
 from factorywager.model.paths import format_path, identify_path
 from factorywager.project.delivery import list_deliverable
-from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, is_example, parse_mode
+from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, find_file_mode, is_example, parse_mode
 from factorywager.project.dotenv.values import is_sample
 from factorywager.project.location import is_within
-from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE, DotenvTable
 from factorywager.system.git import is_tracked
 from factorywager.system.repositories import find_worktree_root
 
@@ -178,7 +178,9 @@ class AdditionFinder:
         """A folder's dotenv files for one profile, the strongest first; the usual name if it has none."""
         mode = None if profile == DEFAULT_PROFILE else profile
         known = self._list_known_files(resolver)
-        paths = [path for path in known if parse_mode(os.path.basename(path)) == mode]
+        tables = [table for table in resolver.manifest.dotenvs if table.directory == resolver.project.directory]
+        table = next(iter(tables), DotenvTable(resolver.project.directory))
+        paths = [path for path in known if find_file_mode(table, path) == mode]
         if paths:
             # `.env.local` overrides `.env`, so it comes first.
             paths.sort(key=lambda path: not path.endswith(LOCAL_SUFFIX))

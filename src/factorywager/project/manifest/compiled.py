@@ -71,6 +71,7 @@ class DotenvTable(NamedTuple):
     Attributes:
         directory: the folder, absolute; the paths are relative to it.
         variables: the declarations that it governs in this project.
+        profiles: those of the files whose names are not just ``.env.PROFILE``; ask `find_file_mode`.
     """
 
     directory: str
@@ -79,6 +80,7 @@ class DotenvTable(NamedTuple):
     hides: Sequence[str] = ()
     others: Sequence[str] = ()
     variables: Sequence[str] = ()
+    profiles: Mapping[str, str] = {}
 
 
 class ViolatedGroup(NamedTuple):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import respell_path
 from factorywager.project.dotenv.syntax.file_names import parse_profile
+from factorywager.project.dotenv.syntax.profile_names import suggest_profile
 from factorywager.project.folder_services import find_folder_service
 from factorywager.records.reader import JournalReader
 from factorywager.stores.abilities import Lasting
@@ -95,5 +96,7 @@ def find_migrated_service(folder: str, journals: Sequence[Journal[FileRecord]]) 
 def _strip_profile(journal: Journal[FileRecord]) -> str:
     """The service of a migration's project, without the profile that its file is for."""
     first = journal.items[0]
-    profile = parse_profile(os.path.basename(first.path or ""))
-    return first.service.removesuffix(f"/{profile}") if profile else first.service
+    service, _, last = first.service.rpartition("/")
+    name = os.path.basename(first.path or "")
+    is_profile = last in (parse_profile(name), suggest_profile(name, [last]))
+    return service if service and is_profile else first.service

@@ -10,8 +10,10 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from factorywager.model import Ref
+from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
 from factorywager.project.location import LOCAL_MANIFEST_NAME
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 from . import overrides
 from .entries import find_source
@@ -31,7 +33,7 @@ class Withheld(NamedTuple):
         shadowed: the entry of the value in ``.env``, if the user's is from a ``.local`` file that overrides it.
     """
 
-    kind: Literal["unshared", "personal", "inherited"]
+    kind: Literal["unshared", "personal", "misfiled", "inherited"]
     reason: str
     shadowed: Ref | None = None
 
@@ -51,10 +53,15 @@ def find_withheld(
     has_team = manifest is None or manifest.reads_team
     personal = (yield from find_personal(manifest, own, refs)) if has_team else {}
 
+    misfiled = {} if manifest is None else _find_misfiled(manifest)
+
     withheld = {}
     for ref in refs:
         if ref in unshared:
             withheld[ref] = Withheld("unshared", "its `chain` keeps it out of sharing")
+        elif ref in misfiled:
+            reason = f"it is from {misfiled[ref]}, which may not be development's (see `fw check`)"
+            withheld[ref] = Withheld("misfiled", reason)
         elif ref in personal:
             origin = "" if personal[ref] is None else ", from a .local file"
             withheld[ref] = Withheld("personal", f"it is your personal value{origin}", personal[ref])
@@ -84,6 +91,22 @@ def find_personal(manifest: Manifest | None, own: Operations, refs: Collection[R
 def is_inherited(manifest: Manifest, ref: Ref) -> bool:
     """Whether an entry is a weaker profile's than the selected one, so that more people may be able to read it."""
     return manifest.select_service(ref.service) != ref.service
+
+
+def _find_misfiled(manifest: Manifest) -> dict[Ref, str]:
+    """Return the default profile's entries that are from a file such as ``.env.prod.db``, each with that file."""
+    from factorywager.project.dotenv.checks.misfiled import find_misfiled
+    from factorywager.project.dotenv.layout import DotenvLayout
+
+    paths = {}
+    for table in manifest.dotenvs:
+        for misfiled in find_misfiled(DotenvLayout(table, table.directory)):
+            for name in misfiled.exclusive:
+                services = manifest.map_service_profiles(name)
+                for service in [service for service in services if services[service] == DEFAULT_PROFILE]:
+                    ref = Ref(service, manifest.declarations[name].entry)
+                    paths[ref] = paths[_locate_shadowed(ref)] = format_path(misfiled.file.path)
+    return paths
 
 
 def _list_unshared(manifest: Manifest, *, to_team: bool) -> set[Ref]:

@@ -98,7 +98,7 @@ class FixPlanner:
                 profile=None,
             )
             try:
-                batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
+                batch = yield from plan_batch(context, gathered, DEFAULT_SERVICE)
             except ConflictError:
                 # With a manifest, the conflict depends on what is stored, and this dry run has an empty store.
                 if any(target.manifest_file for target, _ in gathered.folders):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -12,7 +12,13 @@ from factorywager.model.paths import format_path, identify_path, make_relative_p
 from factorywager.model.plurals import join_first
 from factorywager.model.settings import is_sandboxed
 from factorywager.project.dotenv.layout import DotenvLayout
-from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES, is_backup_copy, is_dotenv_name, parse_mode
+from factorywager.project.dotenv.syntax.file_names import (
+    USUAL_NAMES,
+    find_file_mode,
+    is_backup_copy,
+    is_dotenv_name,
+    parse_mode,
+)
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.dotenv.values import has_plaintext_secret
 from factorywager.project.location import is_imported_file
@@ -49,14 +55,19 @@ def fill_worktree(session: Session, resolver: Resolver) -> dict[str, bytes]:
         return {}
 
     names_by_folder = _list_files_by_folder(session, main, top, missing)
+    modes = {
+        make_relative_path(layout.resolve_path(path), top): find_file_mode(layout.table, path)
+        for layout in resolver.dotenv.layouts
+        for path in layout.table.files
+    }
     copies: dict[str, bytes] = {}
     with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
         for names in names_by_folder.values():
             # A folder gets all files or none: a copy of .env.local would override a .env that was written here.
             present = [name for name in names if os.path.lexists(os.path.join(top, name))]
             if not present:
-                copies |= _copy_folder(session, main, top, names)
-            elif needed := [name for name in names if name in missing and parse_mode(os.path.basename(name)) is None]:
+                copies |= _copy_folder(session, main, top, names, modes)
+            elif needed := [name for name in names if name in missing and modes.get(name) is None]:
                 session.output.warning(f"did not copy {needed[0]} from the main worktree, because {present[0]} exists")
 
     if copies:
@@ -106,11 +117,16 @@ def _list_ignored_files(session: Session, main: str) -> Iterator[str]:
             yield os.path.normpath(path)
 
 
-def _copy_folder(session: Session, main: str, top: str, names: Sequence[str]) -> dict[str, bytes]:
+def _copy_folder(
+    session: Session, main: str, top: str, names: Sequence[str], modes: Mapping[str, str | None]
+) -> dict[str, bytes]:
     """Copy all of a folder's files or none.
 
     Without ``.env.test``, tests would use the database of ``.env``. A copy of ``.env.local`` would override a ``.env``
     that was written for this worktree.
+
+    Args:
+        modes: those of the imported files.
     """
     copies = {}
     for name in names:
@@ -120,7 +136,7 @@ def _copy_folder(session: Session, main: str, top: str, names: Sequence[str]) ->
         origin = f"from the main worktree ({format_path(main)})"
         if obstacle is None:
             copies[os.path.join(top, name)] = (raw, os.stat(source).st_mode & 0o666)
-        elif _is_for_deployment(name):
+        elif _is_for_deployment(modes.get(name) or parse_mode(os.path.basename(name))):
             session.output.warning(f"did not copy {name} {origin}: {obstacle}, then copy the file")
         else:
             session.output.warning(
@@ -136,9 +152,8 @@ def _copy_folder(session: Session, main: str, top: str, names: Sequence[str]) ->
     return {path: raw for path, (raw, _) in copies.items()}
 
 
-def _is_for_deployment(path: str) -> bool:
+def _is_for_deployment(mode: str | None) -> bool:
     """A bare `import` leaves such a file in plaintext, and development does without it."""
-    mode = parse_mode(os.path.basename(path))
     return mode is not None and not mode.startswith(("dev", "test"))
 
 

@@ -20,7 +20,9 @@ _MAX_LOOP_LENGTH: Final = 300  # characters in which a loop shows that it select
 
 _BUNDLED: Final = Caveat(
     "{evidence} copies the whole environment into the bundle, so a build under `fw run` publishes the secrets from "
-    "{file}; list only the variables that the browser needs"
+    "{file}; list only the variables that the browser needs",
+    loss="{evidence} copies the whole environment into the bundle, so a build under `fw run` would publish it; list "
+    "only the variables that the browser needs, and import again",
 )
 
 

@@ -37,11 +37,13 @@ class Caveat(NamedTuple):
             file's secrets. `check` repeats both, and a ``warning``.  One about ``precedence`` matters only while the
             user's shell sets one of the variables.
         reference_pattern: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
+        loss: if the use would lose or leak every moved secret, why each stays; formatted like ``text``.
     """
 
     text: str
     kind: Literal["warning", "advice", "precedence", "obstacle", "exclusion"] = "warning"
     reference_pattern: str = ""
+    loss: str = ""
 
 
 class LoaderUse(NamedTuple):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING
 
@@ -11,7 +12,7 @@ from factorywager.project.dotenv.forms import find_reference_obstacle, is_store_
 from factorywager.project.dotenv.usage.defaults import find_default_files_by_name
 
 if TYPE_CHECKING:
-    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.dotenv.syntax.lines import DotenvLine
 
 
@@ -83,5 +84,11 @@ def _list_competing_paths(layout: DotenvLayout, name: str) -> list[str]:
     """Return the other dotenv files that set a secret, except for ``.env`` and ``.env.local``, whose order is known."""
     primary = layout.find_primary_file(name)
     assert primary is not None
-    rivals = layout.find_rivals(name, primary)
+    # An app's own stored secret is not overridden in its folder, and `run` warns of a start above it.
+    rivals = [file for file in layout.find_rivals(name, primary) if not _is_apps_secret(layout, file, name)]
     return [file.path for file in rivals if not (primary.overrides(file) or file.overrides(primary))]
+
+
+def _is_apps_secret(layout: DotenvLayout, file: DotenvFile, name: str) -> bool:
+    is_below = os.path.dirname(file.path).startswith(layout.table.directory + os.sep)
+    return is_below and file not in layout.imported and file.lines[name].form != "value"

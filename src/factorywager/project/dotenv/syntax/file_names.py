@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterable
-from typing import Final
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from factorywager.project.manifest.compiled import DotenvTable
 
 LOCAL_SUFFIX: Final = ".local"
 
@@ -82,3 +86,16 @@ def parse_profile(file: str) -> str | None:
 def parse_mode(name: str) -> str | None:
     """The mode in which loaders read a file.  An example that a project loads has none."""
     return None if is_example(name) else parse_profile(name)
+
+
+def find_file_mode(table: DotenvTable, path: str) -> str | None:
+    """The profile that a project's file belongs to: the one that its manifest records, or else `parse_mode`.
+
+    Args:
+        path: absolute, or from the table's folder.
+    """
+    for listed, profile in table.profiles.items():
+        own = os.path.normpath(os.path.join(table.directory, listed))
+        if os.path.normpath(os.path.join(table.directory, path)) in (own, own + LOCAL_SUFFIX):
+            return None if profile == "default" else profile
+    return parse_mode(os.path.basename(path))

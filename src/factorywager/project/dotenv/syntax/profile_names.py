@@ -1,0 +1,69 @@
+"""Read a profile from a path that no loader chooses by its mode, such as ``.env.prod.db`` or ``prod.env``.  No I/O.
+
+Only `import` decides by such a name.  It records the result under ``[dotenv]``, where every other command finds it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from typing import Final
+
+from .file_names import LOCAL_SUFFIX, is_backup_copy, is_example, parse_profile
+
+UNCLEAR: Final = ""  # the name has, or may have, a profile, but does not show which
+
+_SPELLINGS: Final = (("production", "prod"), ("staging", "stage"), ("development", "dev"), ("test", "testing"))
+_DEPLOYMENTS: Final = frozenset({"production", "prod", "staging", "stage", "preview", "preprod", "uat", "qa"})
+_DEPLOYMENT_FOLDERS: Final = frozenset({"production", "prod", "staging"})  # preview/ or qa/ may be part of the app
+_OWN_COMPUTER: Final = frozenset({"development", "dev", "test", "testing"})
+_PREFIX: Final = r"\A(?:\.env[.-]|\.dev\.vars\.)"
+
+
+def suggest_profile(path: str, known: Collection[str]) -> str | None:
+    """Return a file's profile, `UNCLEAR`, or ``None`` if it is the default one's or `parse_profile` finds it.
+
+    Args:
+        path: from the manifest's folder, with ``/``.
+        known: the profiles of the manifest, and of the files beside it.
+    """
+    *folders, name = path.split("/")
+    if parse_profile(name) or is_example(name):
+        return None
+    name = name.lower()
+    parts = [part for part in re.sub(_PREFIX, "", name.removesuffix(LOCAL_SUFFIX)).split(".") if part]
+    has_parts = name.startswith(".env.") and len(parts) > 1 and not is_backup_copy(name)
+
+    # dev.env is all that development has, but .env.dev.db goes with .env.dev.
+    words = _DEPLOYMENTS | _OWN_COMPUTER if has_parts else _DEPLOYMENTS
+    named = {_respell(part, known) for part in parts if part in words}
+    if not named:
+        bare_folders = [folder.lower().lstrip(".") for folder in folders]
+        named = {_respell(folder, known) for folder in bare_folders if folder in _DEPLOYMENT_FOLDERS}
+    if has_parts and parts[0] in known and not named:
+        return parts[0]
+    if named:
+        return named.pop() if len(named) == 1 else UNCLEAR
+
+    # prod-db.env may be production's, and non-prod.env anything else's.
+    if mentions_deployment(name):
+        return UNCLEAR
+    return UNCLEAR if has_parts and "local" not in parts else None
+
+
+def mentions_deployment(name: str) -> bool:
+    """Whether a file's or a profile's name has a word such as ``prod``."""
+    return not _DEPLOYMENTS.isdisjoint(re.findall("[a-z]+", name.lower()))
+
+
+def is_for_own_computer(profile: str) -> bool:
+    """Whether a profile's name is one of those of development and tests."""
+    return profile in _OWN_COMPUTER
+
+
+def _respell(word: str, known: Collection[str]) -> str:
+    """Return ``production`` for ``prod`` if that is how the project spells it."""
+    if word in known:
+        return word
+    spellings = next((group for group in _SPELLINGS if word in group), ())
+    return next((spelling for spelling in spellings if spelling in known), word)
