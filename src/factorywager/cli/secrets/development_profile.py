@@ -22,7 +22,7 @@ def choose_profile_session(session: Session, name: str) -> Session:
 
     A value in the default profile would be set directly, and so override the files of all modes, also production's.
     """
-    declaration = None if session.settings.profiles else find_named_declaration(session, name)
+    declaration = find_named_declaration(session, name)
     if declaration is None or declaration.required or _DEVELOPMENT not in current.project(session).profiles:
         return session
 
