@@ -178,6 +178,16 @@ def test_setup_warns_if_a_teammate_renames_a_secret_with_a_personal_value(team):
     assert "is newer" not in team.alice.fw("status --json").text
 
 
+def test_setup_in_a_fresh_clone_names_a_personal_value_that_a_rename_has_left_behind(team):
+    team.alice.answer("set DB_PASSWORD", OTHER, "mine")
+    change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
+    (team.directory / ".env").write_text(f"DB_URL={URL.format('${PG_PASSWORD}')}\n")
+    assert "`fw rename DB_PASSWORD NEW_NAME`" in list_warnings(team.alice.fw("setup"))[0]
+    team.alice.answer("rename DB_PASSWORD PG_PASSWORD")
+    assert list_warnings(team.alice.fw("setup")) == []
+    assert read_values(team.alice)["PG_PASSWORD"] == OTHER
+
+
 @pytest.mark.parametrize("options", ["", PRODUCTION])
 def test_a_personal_value_stays_personal_when_its_owner_renames_it(team, options):
     team.alice.answer(f"set API_KEY {options}", OTHER, "mine")

@@ -106,7 +106,12 @@ def select_retired(project: Project, names: Iterable[str]) -> list[str]:
     undeclared = [name for name in names if name not in manifest.declarations]
     if not undeclared or not manifest.reads_team:
         return []
-    bases = manifest.document["services"]
-    services = {*bases, *(f"{base}/{profile}" for base in bases for profile in project.profiles)}
-    deleted = {ref.name for ref in TeamFileIndex(project.locate_team_file()).list_deleted() if ref.service in services}
+    deleted = {ref.name for ref in list_deleted_entries(project)}
     return [name for name in undeclared if name in deleted or variable_to_entry_name(name) in deleted]
+
+
+def list_deleted_entries(project: Project) -> list[Ref]:
+    """Return the entries that the team has renamed or deleted, in any profile of a project."""
+    bases = project.manifest.document["services"]
+    services = {*bases, *(f"{base}/{profile}" for base in bases for profile in project.profiles)}
+    return [ref for ref in TeamFileIndex(project.locate_team_file()).list_deleted() if ref.service in services]

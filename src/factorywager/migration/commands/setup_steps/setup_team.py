@@ -19,6 +19,7 @@ from factorywager.model import Ref, Secret
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.model.ref import escape_text, variable_to_entry_name
+from factorywager.model.standard_names import variable_for_name
 from factorywager.operations import checked
 from factorywager.project.dotenv.checks.team_lines import describe_retired_plaintext, list_retired, select_shared
 from factorywager.project.dotenv.delivery.undeclared import read_undeclared
@@ -30,6 +31,8 @@ from factorywager.project.dotenv.values import list_built_lines, list_example_va
 from factorywager.project.main_worktree import find_in_main_worktree
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.team.copies import EntryPair
+from factorywager.project.team.file import list_deleted_entries, select_retired
+from factorywager.project.team.overrides import has_choice
 from factorywager.stores.saving import wait_until_saved
 from factorywager.system.files.reading import encode_file_text
 
@@ -174,9 +177,19 @@ def update_retired_lines(session: Session, resolver: Resolver, layout: DotenvLay
     request = DeliveryRequest(resolver.environment, session.output.warning)
     session.run(read_undeclared(resolver, layout, parts, request, set(names)))
 
-    for name in names:
+    # A fresh clone has no line for an old name, but the user's store may still have a personal value under it.
+    for name in dict.fromkeys([*names, *_list_retired_choices(session, resolver.project)]):
         _update_retired_variable(session, resolver, layout, name)
     return names
+
+
+def _list_retired_choices(session: Session, project: Project) -> list[str]:
+    """Return the retired variables for which the user has chosen a personal value."""
+    updater = get_team_copy_updater(session)
+    if updater is None or updater.in_team:
+        return []
+    chosen = [ref for ref in list_deleted_entries(project) if has_choice(updater.copies.own.name, ref)]
+    return select_retired(project, sorted(variable_for_name(*ref) for ref in chosen))
 
 
 def _update_retired_variable(session: Session, resolver: Resolver, layout: DotenvLayout, name: str) -> None:
