@@ -6,15 +6,20 @@ into the same shell. Then the report must no longer show the problem, and `fw ru
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 import shutil
+import sys
 from typing import NamedTuple
 
 import pytest
 
 from addons.rotation.offboarding import answer
-from factorywager.errors import InteractionNotAllowedError, InteractionRequiredError
+from factorywager.errors import ConflictError, InteractionNotAllowedError, InteractionRequiredError
+from harness.loaders import require_compose
+from harness.parts import require_package
+from migration.frameworks.packages import build_environment, install_modules
 
 from .situations import make_value, write_project
 from .user import User, parse_environment
@@ -569,3 +574,121 @@ def test_the_audit_log_names_commands_as_help_does(snapshots):
     assert " secret history" in shown
     assert "(the vault's key)" in shown
     assert '"history"' in shell.read_output("fw audit show --json")
+
+
+SETTINGS = {".env": f"API_TOKEN={TOKEN}\nDEBUG=true\n", ".env.production": f"API_TOKEN={LIVE}\nDEBUG=false\n"}
+
+
+def import_project(folder, files):
+    shell = Shell(folder)
+    write_project(shell.user, shell.root, files)
+    shell.require_success(f"fw import {' '.join(name for name in ('.env', '.env.production') if name in files)}")
+    return shell
+
+
+def read_refusal(shell, line):
+    return " ".join(shell.user.fw(*shlex.split(line), status=ConflictError.exit_status).err.split())
+
+
+def read_silently(shell, line):
+    done = shell.user.fw(*shlex.split(line))
+    assert "warning" not in done.err
+    return done.text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_plain_dotenv", [pytest.param(False, marks=pytest.mark.smoke), True])
+def test_a_refused_container_gets_the_profiles_setting_after_the_advised_edit(tmp_path, has_plain_dotenv):
+    compose = require_compose()
+    files = {**SETTINGS, "compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
+    if has_plain_dotenv:
+        files["package.json"] = '{"dependencies": {"dotenv": "17"}}'
+    shell = import_project(tmp_path, files)
+    hint = read_refusal(shell, f"run --profile production -- {compose} up")
+
+    options = ""
+    if has_plain_dotenv:
+        assert "without a value, in the service's `environment` in compose.production.yaml" in hint
+        (shell.root / "compose.production.yaml").write_text("services:\n  app:\n    environment: [DEBUG]\n")
+        options = "-f compose.yaml -f compose.production.yaml"
+    else:
+        assert "NAME=${NAME:-VALUE}" in hint
+        shell.require_success("sed -i 's/^DEBUG=true/DEBUG=${DEBUG:-true}/' .env")
+
+    for profile, chosen, token, debug in (("production", options, LIVE, "false"), ("default", "", TOKEN, "true")):
+        text = read_silently(shell, f"run --profile {profile} -- {compose} {chosen} config --format json")
+        assert json.loads(text)["services"]["app"]["environment"] == {"API_TOKEN": token, "DEBUG": debug}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("code", "advice", "fixed"),
+    [
+        ("load_dotenv(override=True)\nfrom os import environ as config", None, None),
+        ("config = dotenv_values()", None, None),
+        ("load_dotenv(override=True)\nfrom os import environ as config", "remove the `override`", "load_dotenv()"),
+        (
+            "config = dotenv_values()",
+            "use `{**dotenv_values(), **os.environ}`",
+            "config = {**dotenv_values(), **os.environ}",
+        ),
+    ],
+)
+def test_a_refused_python_app_gets_the_profiles_setting_after_the_advised_edit(tmp_path, code, advice, fixed):
+    require_package("dotenv")
+    app = f"import os\nfrom dotenv import *\n{code}\nprint(config['API_TOKEN'], config['DEBUG'])\n"
+    # Plain dotenv would not expand a default in .env.
+    others = (
+        {"a.js": 'require("dotenv").config()', "package.json": '{"dependencies": {"dotenv": "17"}}'} if advice else {}
+    )
+    shell = import_project(tmp_path, {**SETTINGS, **others, "requirements.txt": "python-dotenv\n", "app.py": app})
+    start = f"-- {sys.executable} app.py"
+    hint = read_refusal(shell, f"run --profile production {start}")
+
+    if advice:
+        assert f"in app.py, {advice}" in hint
+        (shell.root / "app.py").write_text(app.replace(code.splitlines()[0], fixed))
+        ((old, new),) = re.findall(r'replace ("\S+") with ("\S+") in factorywager.toml', hint)
+        shell.require_success(f"sed -i 's/{old}/{new}/' factorywager.toml")
+    else:
+        assert "NAME=${NAME:-VALUE}" in hint
+        shell.require_success("sed -i 's/^DEBUG=true/DEBUG=${DEBUG:-true}/' .env")
+    assert read_silently(shell, f"run --profile production {start}") == f"{LIVE} false\n"
+    assert read_silently(shell, f"run {start}") == f"{TOKEN} true\n"
+
+
+@pytest.mark.long
+def test_each_way_past_a_refused_dotenv_cli_gives_the_whole_value_or_none(tmp_path):
+    package = '{"scripts": {"db": "dotenv -- knex"}, "devDependencies": {"dotenv-cli": "11"}}'
+    shell = import_project(tmp_path, {".env": SETTINGS[".env"], "package.json": package})
+    (tmp_path / "dotenv").symlink_to(install_modules() / "dotenv-cli/cli.js")  # the dotenv package has that name too
+    shell.user.env["PATH"] = f"{tmp_path}:{build_environment()['PATH']}"
+    shell.require_success(set_value("API_TOKEN", "Zk39$xQp7"))
+    start = "run -- dotenv -- printenv API_TOKEN"
+    hint = read_refusal(shell, start)
+
+    assert "`--no-expand`" in hint
+    assert read_silently(shell, "run -- dotenv --no-expand -- printenv API_TOKEN") == "Zk39$xQp7\n"
+    assert "`--except API_TOKEN`" in hint
+    assert read_silently(shell, "run --except API_TOKEN -- dotenv -- printenv DEBUG") == "true\n"
+    paste_command(shell, find_commands(hint)[0], NEW)
+    assert read_silently(shell, start) == f"{NEW}\n"
+
+
+@pytest.mark.long
+def test_a_refused_honcho_passes_the_secret_on_without_the_named_line(tmp_path):
+    shell = import_project(
+        tmp_path,
+        {
+            ".env": SETTINGS[".env"],
+            ".env.test": "API_TOKEN=test\n",
+            "Procfile": "web: true\n",
+            "Gemfile": 'gem "foreman"\n',
+        },
+    )
+    (shell.root / "requirements.txt").write_text("honcho\n")
+    shell.user.env["PATH"] = build_environment()["PATH"]
+    start = "run -- honcho run printenv API_TOKEN"
+    (number,) = re.findall(r"delete the line \.env:(\d+)", read_refusal(shell, start))
+    shell.require_success(f"sed -i {number}d .env")
+    assert shell.user.fw(*shlex.split(start)).text == f"{TOKEN}\n"

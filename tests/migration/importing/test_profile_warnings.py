@@ -63,7 +63,7 @@ def test_fw_run_warns_of_a_missed_profile_setting_until_compose_uses_the_profile
     overlay = {"compose.production.yaml": "services:\n  app:\n    environment: [DEBUG]\n"}
     import_files(command, {**FILES, **COMPOSE, **overlay}, *FILES)
     start = ("run", *PRODUCTION, "--", "echo", "docker", "compose")
-    assert "in compose.production.yaml" in command.fw(*start, "up").err
+    assert "env_file takes DEBUG from .env" in command.fw(*start, "up").err
     assert command.fw(*start, "-f", "compose.yaml", "-f", *overlay).err == ""
 
 

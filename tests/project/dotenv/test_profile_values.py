@@ -126,8 +126,9 @@ def test_run_with_a_profile_at_the_root_does_not_export_an_app_s_plaintext_doten
     ("makefile", "message"),
     [("include .env", "warning: make takes PORT"), ("include .env .env.production", "note: *only if it loads")],
 )
-def test_run_with_a_profile_warns_if_the_makefile_does_not_include_the_profile_s_dotenv_file(
+def test_a_shell_with_a_profile_is_warned_if_the_makefile_does_not_include_the_profile_s_dotenv_file(
     shop: Checkout, makefile: str, message: str
 ) -> None:
     shop.add({".env": "PORT=80", ".env.production": "PORT=81", "Makefile": makefile}, f"{NEXT} make", toml=PRODUCTION)
-    shop.deliver("make", profiles="production").assert_messages(message)
+    shop.deliver(profiles="production", is_for_run=False).assert_messages(message)
+    shop.deliver("make", profiles="production").assert_messages()
