@@ -72,7 +72,7 @@ def test_monorepo_package_without_its_own_value_gets_the_roots_secret(user):
     user.fw("set DB_PASSWORD", stdin=OTHER)
     done = user.fw("run -- npm run dev -w db --silent")
     assert done.text.strip() == OTHER
-    assert "shared DB_PASSWORD" in done.err
+    assert done.err == ""  # no app with a value of its own starts
 
 
 def test_apps_own_dotenv_value_overrides_the_roots_secret_unless_it_is_a_sample(user):

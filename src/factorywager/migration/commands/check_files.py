@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from factorywager.cli.project import current
 from factorywager.cli.terminal.progress import show_search_progress
 from factorywager.migration.importing.dotenv_warnings import find_dotenv_warnings
+from factorywager.migration.importing.turbo_edits import find_turbo_problem
 from factorywager.model.home import default_vault_directory
 from factorywager.project.dotenv.checks.other_setters import SetterWarning
 from factorywager.project.dotenv.grouping import VariableWarning
@@ -17,6 +19,17 @@ from .temporary_vault import TEMPORARY_VAULT, is_vault_temporary
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
+    from factorywager.errors import ConflictError
+
+
+def check_turborepo(session: Session) -> ConflictError | None:
+    """The error for an entry that the turbo.json of the project, or of one of its apps, lacks."""
+    resolver = current.resolver(session)
+    layouts = list(resolver.dotenv.layouts)
+    for member in resolver.open_members():
+        with closing(member):
+            layouts += member.dotenv.layouts[-1:]
+    return find_turbo_problem([layout.table for layout in layouts], layouts[0].search_root) if layouts else None
 
 
 def collect_warnings(session: Session, run_warnings: Sequence[str], *, offline: bool) -> list[str]:
