@@ -117,17 +117,10 @@ def test_push_rejects_an_empty_option_value_except_for_wranglers_env_option(shop
 
 @pytest.mark.long
 @pytest.mark.external
-def test_push_works_after_renaming_dev_vars_files_to_dotenv_files_as_import_advises(empty):
+def test_push_sends_the_values_of_the_profiles_dev_vars_file(empty):
     (empty.root / "wrangler.toml").write_text('name = "shop"\n')
     (empty.root / ".dev.vars").write_text(f"STRIPE_SECRET_KEY={TEST}\n")
     (empty.root / ".dev.vars.production").write_text(f"STRIPE_SECRET_KEY={LIVE}\nMAIL_PASSWORD={MAIL}\n")
-    assert (
-        "rename the files to .env and .env.PROFILE"
-        in empty.fw("import .dev.vars .dev.vars.production", status=20).output
-    )
-    empty.fw("import --undo")
-    (empty.root / ".dev.vars").rename(empty.root / ".env")
-    (empty.root / ".dev.vars.production").rename(empty.root / ".env.production")
-    empty.fw("import .env .env.production")
+    empty.fw("import .dev.vars .dev.vars.production")
     empty.fw("push cloudflare --profile production --yes")
     assert empty.values == PRODUCTION

@@ -20,7 +20,6 @@ REASONS = json.loads(Path(__file__).with_name("reasons.json").read_text())
 # By row, the variables that differ, and the words of the warning about them.
 WARNED = {
     "direnv": ("SHOP_ESCAPED_SECRET", "SHOP_ESCAPED_SECRET: direnv may have read a backslash"),
-    "node:react-native-config": ("SHOP_.*", "the app gets none of the moved secrets"),
 }
 # WXT expands its lines in alphabetical order, so this URL lacks its password only in plaintext.
 WRONG_IN_PLAINTEXT = {("node:wxt", "special"): "SHOP_DATABASE_URL"}

@@ -77,6 +77,16 @@ def test_a_second_production_file_belongs_to_production_until_the_undo(shop: Imp
     assert {name: read(shop, name) for name in FILES} == FILES
 
 
+def test_compose_gets_each_folders_file_in_its_own_profile(shop: ImportProject) -> None:
+    files = {".envs/.local/.postgres": f"DB_PASSWORD={SECRET}\n", ".envs/.production/.postgres": FILES[".env.prod.db"]}
+    for index, path in enumerate(files):
+        write(shop, {f"stack{index}.yml": f"services:\n  db:\n    image: postgres\n    env_file: ./{path}\n"})
+    shop.import_files(files, f"import {' '.join(files)}")
+    assert shop.read_store() == {"db-password": SECRET, "production/db-password": LIVE}
+    for path in files:  # a comment would give the container nothing
+        assert "DB_PASSWORD=${FW_DB_PASSWORD_" in read(shop, path)
+
+
 def test_setup_does_not_create_a_second_production_file_from_its_example(shop: ImportProject) -> None:
     shop.import_files({**FILES, ".env.prod.db.example": "DB_PASSWORD=\n"}, "import .env .env.prod.db")
     (shop.directory / ".env.prod.db").unlink()

@@ -51,7 +51,8 @@ class ContainerProject(CommandLine):
 
     def list_secrets(self, advice: str, file: str = "compose.yaml") -> None:
         """Edit the last service as a warning says."""
-        [names] = re.findall(r"will not get (.*) from it; list each one, without a value", advice)
+        moved = re.findall(r"will not get (.*) from it; list each one, without a value", advice)
+        [names] = moved or re.findall(r"warning: (.*) stays? in .*; list it, without a value", advice)
         text = read(self, file)
         text += "" if "environment:" in text else "    environment:\n"
         text += "".join(f"      {name}:\n" for name in names.split(", "))

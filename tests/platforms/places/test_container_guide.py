@@ -47,16 +47,22 @@ def find_block(language: str, containing: str) -> str:
     return str(block).replace("    image: my-app\n", f"    image: my-app\n{OFFLINE}")
 
 
+def import_listed(shop: ContainerProject, files: Mapping[str, str]) -> None:
+    """Import, list the secrets that stay under `environment`, and import again."""
+    shop.list_secrets(import_files(shop, files, status=20))
+    import_files(shop, {})
+
+
 def test_bind_mounted_app_and_its_tests_get_the_same_variables_after_following_import_advice(
     shop: ContainerProject, engine: Engine
 ) -> None:
     files = {**APP, "compose.yaml": MOUNTING, ".env.test": "DATABASE_URL=postgres://db/test\nMAIL=memory\n"}
     files[".env"] = f"{TOKEN['.env']}DATABASE_URL=postgres://app:{OTHER}@db/dev\n"
-    advice = import_files(shop, files)
+    advice = import_files(shop, files, status=20)
     assert " ".join(re.findall(r"(?m)^> (.*)", PAGE)) in advice
     shop.list_secrets(advice)
-    [(keep, undo)] = re.findall(r"`(fw import --except .*?)`, after `(.*?)`", advice)
-    shop.check(f"{undo} && {keep}")
+    [keep] = re.findall(r"would override .env.test; .*`(fw import .env --except) NAME`", advice)
+    shop.check(f"{keep} DATABASE_URL")
     assert SECRET not in read(shop, ".env")
     app, tests = shop.read_values("fw run --")
     assert [app, tests] == read_plaintext(engine, files)
@@ -70,7 +76,7 @@ def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project
     shop: ContainerProject, engine: Engine
 ) -> None:
     files = {**APP, **TOKEN, "compose.yaml": MOUNTING}
-    shop.list_secrets(import_files(shop, files))
+    import_listed(shop, files)
     shop.fw("set API_TOKEN", stdin=AWKWARD)
     shop.fw("set NEW_TOKEN", stdin=OTHER)
     shop.list_secrets(shop.fw("check").err)
@@ -79,7 +85,7 @@ def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project
 
 
 def test_run_warns_if_a_mounted_project_would_miss_a_profiles_settings(shop):
-    shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING, ".env.test": "MAIL=memory\n"}))
+    import_listed(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING, ".env.test": "MAIL=memory\n"})
     import_files(shop, {".env.staging": f"API_TOKEN={OTHER}\nMAIL=relay\n"}, ".env.staging")
     start = "fw run --profile staging --"
     assert "the container takes MAIL from .env, not from staging" in shop.shell(f"{start} docker compose ps").err
@@ -99,7 +105,7 @@ def test_container_from_a_multi_stage_build_gets_the_same_variables_after_import
 ) -> None:
     files = {**APP, **TOKEN, "compose.yaml": SERVICE.replace("image: my-app", "build: .")}
     files["Dockerfile"] = "FROM my-app AS builder\nCOPY . /src/out\nFROM my-app\nCOPY --from=builder /src/out /app\n"
-    shop.list_secrets(import_files(shop, files))
+    import_listed(shop, files)
     shop.check("fw run -- docker compose build")
     assert shop.read_values("fw run --") == read_plaintext(engine, files)
 
@@ -131,7 +137,7 @@ def test_compose_down_with_a_different_env_file_under_fw_run_keeps_the_default_p
 
 @pytest.mark.long
 def test_env_file_added_after_the_import_keeps_working(shop: ContainerProject, engine: Engine) -> None:
-    import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING})
+    import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING}, "--only", "API_TOKEN")
     edited = {"compose.yaml": f"{MOUNTING}    env_file: .env\n"}
     import_files(shop, edited)
     assert shop.read_values("fw run --") == read_plaintext(engine, {**APP, **TOKEN, **edited})
@@ -143,7 +149,7 @@ def test_env_file_added_after_the_import_keeps_working(shop: ContainerProject, e
 
 @pytest.mark.long
 def test_secrets_reach_a_service_whose_compose_file_is_in_another_folder(shop: ContainerProject) -> None:
-    shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING}))
+    import_listed(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING})
     shop.check("mkdir docker; sed 's|.:/app|..:/app|' compose.yaml >docker/dev.yaml; rm compose.yaml")
     assert SECRET in shop.check("fw run -- docker compose -f docker/dev.yaml run --rm -T app python app.py")
 

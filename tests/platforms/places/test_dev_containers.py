@@ -15,7 +15,7 @@ import pytest
 from factorywager.cli.statuses import EXIT_FOUND
 from harness.engine import Engine, start_engine
 from harness.parts import require
-from harness.shell import Question, Shell
+from harness.shell import Shell
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
 from .container_project import APP, SERVICE, ContainerProject, build_image_with_fw
@@ -129,7 +129,7 @@ def test_dev_container_gets_the_same_values_after_import_and_undo(engine, tmp_pa
     assert user.run_app_and_tests() == before
 
 
-def test_import_in_a_dev_container_warns_of_losing_the_vault_unless_it_is_on_a_volume(engine, tmp_path):
+def test_import_in_a_dev_container_leaves_the_secrets_unless_the_vault_is_on_a_volume(engine, tmp_path):
     build_image_with_fw(ContainerProject(engine))
     mounts = {"workspaceMount": "source=work,target=/app,type=volume", "mounts": ["source=fw,target=/data,type=volume"]}
     user = Workspace(engine, {**IMAGE, **mounts, "image": "my-dev-image", "workspaceFolder": "/app"}, tmp_path)
@@ -137,10 +137,10 @@ def test_import_in_a_dev_container_warns_of_losing_the_vault_unless_it_is_on_a_v
     user.check(user.format_exec(f"echo API_TOKEN={SECRET} >.env"))
     with closing(Shell(user.env, user.directory)) as shell:
         line = "docker exec -it -w /app $(docker ps -lq) python -m factorywager import"
-        assert "will delete the vault" in shell.type(line, [Question("[y/N/choose]: ", "")]).text
+        assert "would delete the vault" in shell.type(line).text
     assert SECRET in user.check(user.format_exec("cat .env"))
 
     fw = "FACTORYWAGER_HOME=/data/vault python -m factorywager"
-    assert "will delete" not in user.check(user.format_exec(f"{fw} import 2>&1"))
+    assert "delete the vault" not in user.check(user.format_exec(f"{fw} import 2>&1"))
     user.rebuild()
     assert user.check(user.format_exec(f"cat .env; {fw} run -- env")).count(SECRET) == 1

@@ -242,17 +242,11 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
 
 
 def _warn_of_cut_parts(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
-    """Next.js and others expand a value again inside a line that is built from it, however it is escaped."""
-    from factorywager.project.dotenv.checks.dollars import is_cut_in_line
-    from factorywager.project.dotenv.values import list_built_lines
+    from factorywager.project.dotenv.checks.cut_parts import describe_cut_part
 
     for name, outcome in outcomes.items():
         layout = resolver.dotenv.layout_by_variable.get(name)
-        built = [] if layout is None else list_built_lines(layout.imported, name)
-        if layout is None or not built or outcome.value is None:
+        if layout is None or outcome.value is None:
             continue
-        if cut := [line for line in built if is_cut_in_line(layout, line, name, outcome.value.reveal())]:
-            session.output.warning(
-                f"{cut[0].name} is built from {name}, and your dotenv loader may cut it at the $; "
-                "use a value without $, or write it as %24 if only a URL uses the value"
-            )
+        if warning := describe_cut_part(layout, name, outcome.value.reveal()):
+            session.output.warning(warning)

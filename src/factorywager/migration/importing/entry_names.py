@@ -65,7 +65,7 @@ class EntryNamer:
         if other == value:
             return None
         advice = "import each file from its own folder"
-        if os.path.dirname(owner) == os.path.dirname(file):  # such as Wrangler's .dev.vars and .dev.vars.production
+        if os.path.dirname(owner) == os.path.dirname(file):  # such as dev.env and eu.env
             advice = "for a profile each, undo the import, rename the files to .env and .env.PROFILE, and import again"
         return f"{owner} sets it to a different value; {advice}"
 

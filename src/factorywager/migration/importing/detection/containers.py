@@ -73,7 +73,11 @@ def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:
 def _find_service_uses(path: str, service: Mapping[str, Any]) -> Iterator[LoaderUse]:
     folder = os.path.dirname(path)
     for env_file in list_values(service, "env_file"):
-        paths = _locate(folder, [env_file.get("path") if isinstance(env_file, dict) else env_file])
+        word = env_file.get("path") if isinstance(env_file, dict) else env_file
+        paths = _locate(folder, [word])
+        # Under this key, any name is that of a dotenv file, such as .envs/.local/.postgres.
+        if not paths and (name := expand_defaults(word)) and "$" not in name and "*" not in name:
+            paths = join_paths(folder, [name])
         if isinstance(env_file, dict) and env_file.get("format") == "raw":
             yield LoaderUse("docker-env-file", path, paths, _RAW)
         else:

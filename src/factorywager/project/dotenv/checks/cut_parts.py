@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from factorywager.project.dotenv.syntax.loaders import is_expanded_again
 from factorywager.project.dotenv.values import list_built_lines
+
+from .dollars import is_cut_in_line
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
@@ -13,10 +14,10 @@ if TYPE_CHECKING:
 
 def describe_cut_part(layout: DotenvLayout, name: str, value: str) -> str | None:
     """Next.js and others expand a value again inside a line that is built from it, however it is escaped."""
-    built = list_built_lines(layout.imported, name)
-    if not built or not is_expanded_again(layout.loaders, value):
+    cut = [line for line in list_built_lines(layout.imported, name) if is_cut_in_line(layout, line, name, value)]
+    if not cut:
         return None
     return (
-        f"{built[0].name} is built from {name}, and your dotenv loader may cut it at the $; "
+        f"{cut[0].name} is built from {name}, and your dotenv loader may cut it at the $; "
         "use a value without $, or write it as %24 if only a URL uses the value"
     )

@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES, parse_mode
+from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES, find_file_mode
 
 from .modes import is_test_task
 
@@ -25,8 +25,13 @@ def is_test_run(started: Sequence[Task], tables: Sequence[DotenvTable]) -> bool:
         return True
 
     # `deploy` needs its secrets, even if it starts `test` first. Both can be right if the tests had them anyway.
-    paths = [os.path.join(table.directory, name) for table in tables for name in table.files]
-    imported = {path for path in paths if parse_mode(os.path.basename(path)) is None and os.path.isfile(path)}
+    paths = [
+        os.path.join(table.directory, name)
+        for table in tables
+        for name in table.files
+        if find_file_mode(table, name) is None
+    ]
+    imported = set(filter(os.path.isfile, paths))
     return not imported or not all(_is_given_only(task, imported) for task in tests)
 
 
