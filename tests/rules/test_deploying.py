@@ -72,7 +72,7 @@ class DeployedProject:
         self.append(".env.production", "BUCKET=live")
         key = LIVE["API_KEY"].replace("$", r"\$") if self.is_next else LIVE["API_KEY"]
         self.append(secrets_file, f"API_KEY={key}")
-        self.alice.fw(f"import --yes {base} {secrets_file}")
+        self.imported = self.alice.fw(f"import --yes {base} {secrets_file}")
 
     def append(self, name: str, text: str) -> None:
         with (self.alice.directory / name).open("a") as file:
@@ -118,18 +118,19 @@ class DeployedProject:
 def test_a_server_gets_only_production_s_values(tmp_path, loader, target):
     secrets_file = find_in_manual("docs/guides/deploy.md", r"^fw import (\.env\.production.*)")
     shop = DeployedProject(tmp_path, loader, secrets_file)
-    assert "warning: production only inherits NGROK_AUTHTOKEN, so" in shop.shared.err
+    assert "lacks NGROK_AUTHTOKEN, so a server gets no value" in shop.imported.err
+    without_laptop = LIVE | dict.fromkeys(LAPTOP)
 
     values, messages = shop.export(target)
-    assert values == LIVE | LAPTOP
-    assert [name for name in NAMES if name in messages] == list(LAPTOP)
+    assert values == without_laptop
+    assert "skipped SKIP_LOGIN" in messages
 
     values, messages = shop.push()
-    assert values == LIVE | dict.fromkeys(LAPTOP)
+    assert values == without_laptop
     assert "NGROK_AUTHTOKEN  skip: inherited" in messages
 
     values, messages = shop.start_server()
-    assert values == LIVE | LAPTOP | {"SKIP_LOGIN": None}
+    assert values == without_laptop
     assert "lacks SKIP_LOGIN" in messages
     assert "fw setup" not in messages
 

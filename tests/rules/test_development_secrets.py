@@ -195,3 +195,54 @@ def test_setup_with_a_profile_keeps_a_servers_own_settings(server):
     assert "DEBUG=false" in dotenv.read_text()
     assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
     server.fw(f"run --profile eu {SHOW}", status=3)
+
+
+@pytest.mark.parametrize(
+    "imports",
+    [
+        [".env .env.production"],
+        pytest.param([".env", ".env.production"], marks=pytest.mark.long),
+        pytest.param([".env.production", ".env"], marks=pytest.mark.long),
+    ],
+)
+def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path, imports):
+    alice = User(tmp_path / "alice")
+    write_project(alice, alice.home / "shop", {**FILES, ".env.production": f"API_KEY={LIVE_KEY}\n"})
+    for files in imports:
+        done = alice.fw(f"import {files}")
+    assert "production lacks SESSION_SECRET, so a server gets no value" in done.err
+    assert alice.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+    for line in ("team init alice", "team push SESSION_SECRET", f"team push API_KEY {PRODUCTION}"):
+        alice.fw(line)
+
+    server = clone(alice)
+    done = server.fw(f"run {PRODUCTION} -- sh -c", 'echo "$API_KEY ${SESSION_SECRET-unset}"', env={"DEBUG": "0"})
+    assert (done.text.split(), done.err) == ([LIVE_KEY, "unset"], "")
+
+
+def test_a_list_that_spares_production_changes_nothing_for_other_profiles(command):
+    (command.directory / ".env").write_text(FILES[".env"])
+    (command.directory / ".env.production").write_text(f"API_KEY={LIVE_KEY}\n")
+    (command.directory / ".env.staging").write_text(f"API_KEY={LIVE_KEY}\nSESSION_SECRET={LIVE_SESSION}\n")
+    command.fw("import .env .env.production")
+    command.fw("import .env.staging")
+    manifest = command.directory / "factorywager.toml"
+    assert 'SESSION_SECRET = { required = ["default", "staging"] }' in manifest.read_text()
+
+    manifest.write_text(f'{manifest.read_text()}[profiles.eu]\ninherits = ["default"]\n')
+    assert "SESSION_SECRET is missing" in command.fw("export --secrets --format json --profile eu", status=3).err
+
+    # A developer whose .env does not use the secret can still start without it.
+    command.fw("delete SESSION_SECRET --yes")
+    (command.directory / ".env").write_text("DEBUG=true\n")
+    command.fw("run -- true")
+
+
+def test_get_db_prints_no_development_password_in_a_clone(command):
+    parts = {"HOST": "db", "PORT": "5432", "USER": "app", "NAME": "shop", "PASSWORD": DEV_KEY}
+    manifest = '[project]\nname = "shop"\n[dotenv]\nfiles = [".env"]\n[profiles.production]\ninherits = ["default"]\n'
+    (command.directory / "factorywager.toml").write_text(f"{manifest}[secrets.DATABASE_PASSWORD]\n")
+    for part, value in parts.items():
+        command.fw(f"set database-{part.lower()} --service shop", stdin=value)
+    assert DEV_KEY in command.fw("get-db --url --profile default,production").text
+    command.fw(f"get-db --url {PRODUCTION}", status=3)

@@ -105,12 +105,13 @@ def test_explain_status_and_push_do_not_choose_the_development_copy(team):
 
 
 def test_a_former_member_still_gets_a_value_that_production_inherits(team):
-    assert make_leaver(team).fw(f"get MAIL_TOKEN {PRODUCTION}").text == DEV["MAIL_TOKEN"] + "\n"
+    assert make_leaver(team).fw("get MAIL_TOKEN --profile default,production").text == DEV["MAIL_TOKEN"] + "\n"
 
 
 @pytest.mark.parametrize("make", [make_leaver, make_keyless])
 def test_user_without_team_access_gets_production_values_from_the_shell_or_their_own_store(team, make):
     bob = make(team)
+    bob.fw("setup")
     assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY", env=LIVE).text == LIVE["API_KEY"] + "\n"
     assert bob.fw(f"get API_KEY {PRODUCTION}", env=LIVE).text == LIVE["API_KEY"] + "\n"
     bob.fw(f"run -- fw run {PRODUCTION} -- true", status=STATUSES[make])  # those are not the user's own variables
@@ -145,6 +146,7 @@ def test_a_line_in_env_local_is_not_used_for_production(team):
 
 def test_a_default_and_values_built_from_it_are_not_used_for_production(team):
     bob = make_keyless(team)
+    bob.fw("setup")
     declarations = (
         'DB_PASSWORD = { secret = false, default = "dev-default" }\n'
         'DB_URL = { compose = "postgres://app:${DB_PASSWORD}@db/shop" }\n'

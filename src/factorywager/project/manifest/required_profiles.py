@@ -1,0 +1,48 @@
+"""What a list of profiles under ``required`` means.  No I/O."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from factorywager.project.dotenv.syntax.file_names import parse_mode
+
+from .compiled import DEFAULT_PROFILE, Manifest
+from .deployed_profiles import is_deployed_profile
+
+
+def list_imported_deployments(files: Sequence[str]) -> list[str]:
+    """Return the profiles of deployments that have one of a ``[dotenv]`` table's files."""
+    modes = dict.fromkeys(parse_mode(os.path.basename(file)) for file in files)
+    return [mode for mode in modes if mode is not None and is_deployed_profile(mode)]
+
+
+def apply_required_lists(
+    secrets: Mapping[str, dict[str, Any]], active: Sequence[str], dotenvs: Sequence[Mapping[str, Any]]
+) -> list[str]:
+    """Replace each list with whether the active profiles require the variable.
+
+    ``default`` stands for the profiles that inherit from it too, except for a deployment whose own file was imported.
+
+    Returns:
+        The imported variables whose list has ``default``; see `is_required_explicitly`.
+    """
+    files_by_variable = {name: table["files"] for table in dotenvs for name in table["variables"]}
+    narrowed = []
+    for name, table in secrets.items():
+        listed = table["required"]
+        if not isinstance(listed, list):
+            continue
+        deployments = list_imported_deployments(files_by_variable.get(name, ()))
+        if deployments and DEFAULT_PROFILE in listed:
+            narrowed.append(name)
+        if any(profile in deployments for profile in active):
+            listed = [profile for profile in listed if profile != DEFAULT_PROFILE]
+        table["required"] = any(profile in listed for profile in active)
+    return narrowed
+
+
+def is_required_explicitly(manifest: Manifest, name: str) -> bool:
+    """Whether ``required`` holds against a user's dotenv file. A list that only spares a deployment does not."""
+    return bool(manifest.origin(name, "required")) and name not in manifest.document.get("narrowed", ())
