@@ -126,6 +126,16 @@ def test_an_earlier_import_works_and_warns_until_the_file_is_imported_again(earl
         assert "no problems found" in earlier.fw(command).unwrapped
 
 
+def test_the_profile_of_an_earlier_import_still_exports_its_secret(earlier: ImportProject) -> None:
+    earlier.fw("export --profile prod --secrets -o ../deployed.txt")
+    assert LIVE in read(earlier, "../deployed.txt")
+
+
+def test_check_warns_in_a_clone_that_lacks_the_file(earlier: ImportProject) -> None:
+    (earlier.directory / ".env.prod.db").unlink()
+    assert MISFILED in earlier.fw("check --offline").unwrapped
+
+
 def test_an_earlier_import_can_be_confirmed_as_developments(earlier: ImportProject) -> None:
     before = earlier.read_store()
     earlier.fw("import .env.prod.db --profile default")

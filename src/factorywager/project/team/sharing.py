@@ -95,8 +95,8 @@ def is_inherited(manifest: Manifest, ref: Ref) -> bool:
 
 def _find_misfiled(manifest: Manifest) -> dict[Ref, str]:
     """Return the default profile's entries that are from a file such as ``.env.prod.db``, each with that file."""
-    from factorywager.project.dotenv.checks.misfiled import find_misfiled
     from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.misfiled import find_misfiled
 
     paths = {}
     for table in manifest.dotenvs:

@@ -27,10 +27,10 @@ from factorywager.model import Ref
 from factorywager.model.paths import format_path
 from factorywager.model.reference import format_reference, parse
 from factorywager.model.shell import chain_commands, join_arguments, quote_argument
-from factorywager.project.dotenv.checks.misfiled import MisfiledFile, find_misfiled
 from factorywager.project.dotenv.editing.linking import plan_edit
 from factorywager.project.dotenv.editing.rewriting import replace_lines
 from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.misfiled import MisfiledFile, find_misfiled
 from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.team.file import list_team_entries
@@ -169,7 +169,7 @@ def _describe_move(target: ImportTarget, misfiled: MisfiledFile, profile: str, s
 
     folder = format_path(target.folder)
     directory = "" if folder == "." else quote_argument(folder)
-    steps = [("Replace each value at its provider, then", f"fw set NAME {option}")]
+    steps = [("Replace each value at its provider, then store it", f"fw set NAME {option}")]
     if withdrawn := [name for name in shared if name in misfiled.exclusive]:
         steps.append(
             ("Remove the old one from the team file", f"fw team push {join_arguments(withdrawn)} --prune --force")

@@ -56,6 +56,32 @@ def find_misfiled(layout: DotenvLayout, named: str | None = None) -> list[Misfil
     Args:
         named: a profile that the user has named, which makes a name such as ``.env.eu.db`` clear.
     """
+    suggested = _suggest_profiles(layout, named)
+    if not suggested:
+        return []
+
+    base_files = [file for file in layout.imported if file.mode is None]
+    for_development = {name for file in base_files if file.path not in suggested for name in _list_stored(layout, file)}
+    misfiled = []
+    for file in base_files:
+        if file.path in suggested and (names := _list_stored(layout, file)):
+            exclusive = [name for name in names if name not in for_development]
+            misfiled.append(MisfiledFile(file, *suggested[file.path], names, exclusive))
+    return misfiled
+
+
+def describe_misfiled(layout: DotenvLayout) -> list[str]:
+    """Return the warnings of `check`. A clone that lacks such a file cannot tell which secrets were in it."""
+    absent = [path for path in _suggest_profiles(layout, None) if not os.path.lexists(path)]
+    return [file.describe() for file in find_misfiled(layout)] + [
+        f"{path} was imported as development's, so every teammate may get its secrets, and a server may lack them; "
+        f"have whoever has that file run `fw import {quote_argument(path)}`"
+        for path in map(format_path, absent)
+    ]
+
+
+def _suggest_profiles(layout: DotenvLayout, named: str | None) -> dict[str, tuple[str, str]]:
+    """Return the listed path and the profile of each file whose name is a deployment's, by its absolute path."""
     modes = [find_file_mode(layout.table, path) for path in layout.table.files]
     profiles = set(filter(None, [*modes, named]))
     suggested = {}
@@ -68,17 +94,7 @@ def find_misfiled(layout: DotenvLayout, named: str | None = None) -> list[Misfil
         # A name such as .env.api.secrets is no evidence against a project that works.
         if profile or mentions_deployment(os.path.basename(path)):
             suggested[layout.resolve_path(path)] = path, profile
-    if not suggested:
-        return []
-
-    base_files = [file for file in layout.imported if file.mode is None]
-    for_development = {name for file in base_files if file.path not in suggested for name in _list_stored(layout, file)}
-    misfiled = []
-    for file in base_files:
-        if file.path in suggested and (names := _list_stored(layout, file)):
-            exclusive = [name for name in names if name not in for_development]
-            misfiled.append(MisfiledFile(file, *suggested[file.path], names, exclusive))
-    return misfiled
+    return suggested
 
 
 def _list_stored(layout: DotenvLayout, file: DotenvFile) -> list[str]:
