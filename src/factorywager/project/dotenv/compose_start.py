@@ -46,16 +46,11 @@ def find_service_taking(
 
     The result is empty if there is no such service, and ``None`` if that is not certain, as for any other command.
     """
-    program, *words = strip_launchers(argv) or [""]
-    if program == "docker" and words[:1] == ["compose"]:
-        del words[0]
-    elif program != "docker-compose":
-        return None
-
-    options, operands = _parse_arguments(words)
-    if operands and operands[0] in _CREATING_NOTHING:
+    options, operands = _parse_arguments(_list_compose_arguments(argv))
+    subcommand = operands[0] if operands else None
+    if subcommand in _CREATING_NOTHING:
         return ""
-    if not operands or operands[0] not in ("up", "run") or not _UNCERTAIN_OPTIONS.isdisjoint(options):
+    if subcommand not in ("up", "run") or not _UNCERTAIN_OPTIONS.isdisjoint(options):
         return None
 
     # Compose takes its own variables from .env too.
@@ -72,6 +67,14 @@ def find_service_taking(
     except _UncertainError:
         return None
     return None if "COMPOSE_PROFILES" in variables else ""
+
+
+def _list_compose_arguments(argv: Sequence[str]) -> Sequence[str]:
+    """Return the words after ``docker compose``; none for any other command."""
+    words = strip_launchers(argv)
+    if words[:2] == ["docker", "compose"]:
+        return words[2:]
+    return words[1:] if words[:1] == ["docker-compose"] else []
 
 
 def _parse_arguments(words: Sequence[str]) -> tuple[dict[str, list[str]], list[str]]:

@@ -10,22 +10,15 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from factorywager.model.paths import format_path
-from factorywager.project.dotenv.forms import keeps_dollar
-from factorywager.project.dotenv.grouping import state_fact
-from factorywager.project.dotenv.usage.modes import TEST, read_package
-from factorywager.project.dotenv.usage.programs import is_tooling, may_start
-from factorywager.project.dotenv.values import list_used_variables, needs_escapes
-
-from .refusals import refuse_cut_value
+from factorywager.project.dotenv.usage.modes import read_package
+from factorywager.project.dotenv.usage.programs import may_start
+from factorywager.project.dotenv.values import list_used_variables
 
 if TYPE_CHECKING:
-    from factorywager.project.dotenv.delivery.routing import VariableRouter
     from factorywager.project.dotenv.layout import DotenvLayout
-    from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.dotenv.syntax.lines import DotenvLine
     from factorywager.project.dotenv.syntax.loaders import DotenvLoader
-    from factorywager.project.resolver import Resolver
+
 
 # A variable, a command or an escape. dotenv-expand 10 and later, and Next.js, leave any other $ alone.
 _EXPANDED: Final = r"\$[\w{(]|\\\$"
@@ -42,39 +35,6 @@ _WITH_OWN_COPY: Final = (
     "prisma",
     "serverless",
 )
-
-
-def report_cut_value(
-    resolver: Resolver, layout: DotenvLayout, request: DeliveryRequest, router: VariableRouter, name: str, value: str
-) -> None:
-    """Warn if a loader may expand the ``$`` in a plain variable.
-
-    Raises:
-        ConflictError: the command is dotenv-cli, which would do so.
-    """
-    if keeps_dollar(layout, name, value) or is_tooling(request.argv):
-        return
-    is_escaped = needs_escapes(layout, name) and not layout.is_overridden_by_entry(name)
-    expands_all = name in layout.table.variables and any(loader.expands_environment for loader in layout.loaders)
-    if expands_all and not is_escaped:
-        refuse_cut_value(resolver, layout, request, name, value)
-
-    base = layout.find_base_line(name)
-    if layout.is_set_by_profile(name) and base is not None and base.form == "value":
-        return  # `report_undelivered` names it
-
-    loaders = list_cutting_loaders(layout, layout.loaders, value, request.argv)
-    files = [file for file in layout.find_other_files(name, None) if router.may_load(layout, file)]
-    files = [file for file in files if file.mode != TEST or TEST in router.modes]
-    if files and loaders and not is_escaped:
-        fact = f"also set in {format_path(files[0].path)}, so your dotenv loader may cut the value at its $"
-        request.warn_and_continue(
-            state_fact(name, f"{fact}; remove that line if it is not needed, or use a value without $")
-        )
-    elif expands_all and any(loader.expands_environment for loader in loaders):  # dotenv-cli needs no line for that
-        request.warn_and_continue(
-            state_fact(name, "passed with a $, at which your dotenv loader may cut it; use a value without $")
-        )
 
 
 def list_cutting_loaders(
