@@ -44,11 +44,7 @@ def test_turborepo_tasks_get_their_own_apps_values(second: str, command: Command
             f"DOLLAR_SECRET='pa{dollar}word # {moved[f'{app} DOLLAR_SECRET']}'\n",
         }
     project = Project(command, files, NAMES)
-    # Turborepo starts tasks through npm, whose launcher in the wheel is not on the path.
-    npm = command.directory / "node_modules/.bin/npm"
-    npm.parent.mkdir(parents=True)
-    npm.symlink_to(find_node().parents[1] / "lib/node_modules/npm/bin/npm-cli.js")
-    env = {**NO_NETWORK, "PATH": f"{npm.parent}:{find_node().parent}:/usr/bin:/bin"}
+    env = _link_npm(command)
 
     def run_tasks(*, through_fw: bool) -> dict[str, Values]:
         words = [str(find_node()), str(MODULES / "turbo/bin/turbo"), "run", "probe"]
@@ -64,6 +60,43 @@ def test_turborepo_tasks_get_their_own_apps_values(second: str, command: Command
     command.directory = project.root / "apps/web"
     assert project.read(PROBES["next"], through_fw=True) == before["web"]
     assert project.read(PROBES["next"], through_fw=False) == {"API_TOKEN": "", "DOLLAR_SECRET": "", "PORT": "3000"}
+
+
+def test_turborepo_runs_a_build_again_after_a_secret_has_changed(command: CommandLine) -> None:
+    old, new = make_secret("old"), make_secret("new")
+    scripts = {"build": "node --env-file=.env -p process.env.API_TOKEN"}
+    packages = {"": {}, "apps/web": {"name": "web"}, "node_modules/web": {"resolved": "apps/web", "link": True}}
+    files = {
+        ".gitignore": ".env*\nnode_modules\n.turbo\n",
+        "package.json": write_package("turbo run build", "turbo", workspaces=["apps/*"], packageManager="npm@11.0.0"),
+        "package-lock.json": json.dumps({"lockfileVersion": 3, "packages": packages}),
+        "turbo.json": json.dumps({"tasks": {"build": {"inputs": ["$TURBO_DEFAULT$", ".env*"]}}}),
+        "apps/web/package.json": json.dumps({"name": "web", "scripts": scripts}),
+        "apps/web/.env": f"API_TOKEN={old}\n",
+    }
+    project = Project(command, files, NAMES)
+    env = _link_npm(command)
+
+    def build() -> str:
+        command.directory = project.root
+        words = [str(find_node()), str(MODULES / "turbo/bin/turbo"), "run", "build"]
+        return project.start(words, env, through_fw=True).decode()
+
+    command.fw("import")
+    assert old in build()
+    assert "cache hit" in build()
+
+    command.directory = project.root / "apps/web"
+    command.fw("set API_TOKEN", stdin=new)
+    assert new in build()
+
+
+def _link_npm(command: CommandLine) -> dict[str, str]:
+    """Return Turborepo's environment. It starts tasks through npm, whose launcher in the wheel is not on the path."""
+    npm = command.directory / "node_modules/.bin/npm"
+    npm.parent.mkdir(parents=True)
+    npm.symlink_to(find_node().parents[1] / "lib/node_modules/npm/bin/npm-cli.js")
+    return {**NO_NETWORK, "PATH": f"{npm.parent}:{find_node().parent}:/usr/bin:/bin"}
 
 
 _TOML = """\

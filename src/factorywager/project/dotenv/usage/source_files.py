@@ -32,6 +32,9 @@ _SCRIPT_SUFFIXES: Final = (
     ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
 )  # fmt: skip
 YAML_SUFFIXES: Final = (".yaml", ".yml")
+TEST_WORD: Final = (
+    r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
+)
 _COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
 
 

@@ -3,17 +3,35 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES, find_file_mode
 
-from .modes import is_test_task
+from .source_files import TEST_WORD
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
 
     from .tasks import Task
+
+_TEST_TASK: Final = r"(?:^|:)(?:tests?|e2e)(?![a-z])|(?<![a-z])(?:tests?|e2e)$"
+_PROBE_TASK: Final = r"test[-_:](?:conn|ping)"  # `db:test-connection` tries the real database
+# `go test` of `CGO_ENABLED=0 go test ./...`. Options and paths often have such a word for other reasons.
+_PROGRAM_WORDS: Final = r"(?m)(?:^|[;&|])\s*(?:\w+=\S*\s+)*(?!echo|mkdir|cd )((?:(?:\w+|-m)(?: +|$))+)"
+
+
+def is_test_task(task: Task) -> bool:
+    """Whether a task of Task or just evidently runs tests."""
+    if any(re.search(_TEST_TASK, name) for name in task.names):
+        is_probe = re.search(_PROBE_TASK, task.names[0]) and not re.search(TEST_WORD, " ".join(task.commands))
+        return not is_probe
+    # Weaker signs also fit a step such as `generate:spec`, for which `task dev` must not lose its secrets.
+    if not task.variables and not task.has_dotenv:
+        return False
+    programs = re.findall(_PROGRAM_WORDS, "\n".join(task.commands))
+    return re.search(TEST_WORD, " ".join([*task.names, *programs])) is not None
 
 
 def is_test_run(started: Sequence[Task], tables: Sequence[DotenvTable]) -> bool:

@@ -135,7 +135,8 @@ def list_digest_places(root: TurboConfig, dotenv_paths: Collection[str]) -> dict
         for definitions in _list_task_definitions(root, own, package):
             if _matches_any(_list_inputs(definitions), package, root.folder, dotenv_paths):
                 config, keys = _locate_env(definitions)
-                is_listed = any(each.lists(DIGEST_VARIABLE, *at) for each, at in _list_in_effect(definitions, "env"))
+                env_lists = _list_in_effect(definitions, "env")
+                is_listed = any(owner.lists(DIGEST_VARIABLE, *env_keys) for owner, env_keys in env_lists)
                 places[TurboEntry(config.path, keys, DIGEST_VARIABLE)] = is_global or is_listed
     return places
 
@@ -188,7 +189,8 @@ def _locate_env(definitions: Sequence[_Definition]) -> _Definition:
 
 def _matches_any(globs: Sequence[str], folder: str, root: str, paths: Collection[str]) -> bool:
     """Whether these globs, which start at a folder, select one of the paths. One with ``!`` excludes files."""
-    included, excluded = set(), set()
+    included: set[str] = set()
+    excluded: set[str] = set()
     for glob in globs:
         pattern = glob.removeprefix("!")
         start = root if pattern.startswith("$TURBO_ROOT$/") else folder
