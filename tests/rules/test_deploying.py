@@ -39,12 +39,12 @@ class DeployedProject:
         self.alice, self.server, self.job = (Colleague(root, name) for name in ("alice", "server", "job"))
         self._import_project(secrets_file)
         self.alice.fw("team init alice")
-        self.alice.fw("team push API_KEY")
+        self.alice.fw("team push API_KEY NGROK_AUTHTOKEN")
         for member in (self.server, self.job):
             self.alice.fw(f"team add {member.name} {member.fw('team key').text}")
         self.alice.fw("team restrict production server")
         self.alice.fw(f"allow {PRODUCTION}")
-        self.shared = self.alice.fw(f"team push {PRODUCTION} --yes")
+        self.alice.fw(f"team push API_KEY {PRODUCTION}")
         self.alice.git("add -f .env.production .env.example")
         self.alice.share()
         self.alice.git("branch -q -u origin/main")
@@ -153,10 +153,11 @@ def test_a_server_gets_only_production_s_values(tmp_path, loader, target):
 def test_export_and_push_warn_of_references_in_a_committed_env_production_until_moved(tmp_path):
     shop = DeployedProject(tmp_path, "next", ".env.production")
     advice = "move the ${FW_…} lines to .env.production.local"
-    for values, messages in (shop.export(), shop.push(), shop.push()):  # the second push changes nothing
-        assert values["API_KEY"] != LIVE["API_KEY"]
-        assert advice in messages
-    assert advice in shop.alice.fw(f"export --secrets --format docker {PRODUCTION}").err
+    values, messages = shop.export()
+    assert values["API_KEY"] != LIVE["API_KEY"]
+    assert advice in messages
+    assert advice in shop.alice.fw(f"push command {PRODUCTION} --yes -- tee ../{{name}}", status=22).output
+    assert advice in shop.alice.fw(f"export --secrets --format docker {PRODUCTION}", status=12).err
     refused = shop.build_pull_request(status=4)
     assert advice in refused.err
     assert "team add" not in refused.err
