@@ -21,6 +21,17 @@ services:
   proxy: {image: a, depends_on: {app: {condition: service_started}}}
   listing: {image: a, env_file: .env, environment: [DEBUG]}
   later: {image: a, env_file: [.env, later.env]}""",
+    "Makefile": """\
+migrate: DB = own
+migrate: check ## Update the schema
+\t@migrate -path db/migrations -database $(URL) up
+check:
+\t@echo checking
+all: migrate up
+up:
+\tcd . && $(TOOL) up
+deploy:
+\tbin/deploy""",
     "later.env": "DEBUG=own",
     "compose.live.yaml": "services:\n  app: {environment: [DEBUG]}",
     "compose.tools.yaml": "services:\n  app: {image: a, env_file: .env, profiles: [tools]}",
@@ -63,6 +74,11 @@ def _judge(shop: Checkout, command: str, **options: object) -> str:
         ("COMPOSE_FILE=compose.yaml docker compose up", WARNED),
         ("npm run up", WARNED),
         ("sh up.sh", WARNED),
+        ("make", SILENT),
+        ("make -s migrate URL=x", SILENT),
+        ("make all", WARNED),
+        ("make deploy", WARNED),
+        ("make -C other migrate", WARNED),
     ],
 )
 def test_compose_is_refused_only_if_it_starts_a_container_with_the_wrong_value(
