@@ -36,10 +36,8 @@ def suggest_profile(path: str, known: Collection[str]) -> str | None:
 
     # dev.env is all that development has, but .env.dev.db goes with .env.dev.
     words = _DEPLOYMENTS | _OWN_COMPUTER if has_parts else _DEPLOYMENTS
-    named = {_respell(part, known) for part in parts if part in words}
-    if not named:
-        bare_folders = [folder.lower().lstrip(".") for folder in folders]
-        named = {_respell(folder, known) for folder in bare_folders if folder in _DEPLOYMENT_FOLDERS}
+    found = words.intersection(parts) or _select_deployment_folders(folders)
+    named = {_respell(word, known) for word in found}
     if has_parts and parts[0] in known and not named:
         return parts[0]
     if named:
@@ -59,6 +57,10 @@ def mentions_deployment(name: str) -> bool:
 def is_for_own_computer(profile: str) -> bool:
     """Whether a profile's name is one of those of development and tests."""
     return profile in _OWN_COMPUTER
+
+
+def _select_deployment_folders(folders: Collection[str]) -> frozenset[str]:
+    return _DEPLOYMENT_FOLDERS.intersection(folder.lower().lstrip(".") for folder in folders)
 
 
 def _respell(word: str, known: Collection[str]) -> str:
