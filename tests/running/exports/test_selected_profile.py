@@ -130,10 +130,11 @@ def test_export_warns_if_it_overrides_the_caller_s_own_value_of_a_secret(shop: C
     assert shop.fw("export --secrets", env={"API_TOKEN": SECRET}).err == ""
 
 
-def test_export_reports_secrets_inherited_from_another_profile(shop: CommandLine) -> None:
-    words = ("export", "--format", "json", "--profile", "production")
+def test_only_a_shell_export_has_an_inherited_secret_and_reports_it(shop: CommandLine) -> None:
+    words = ("export", "--profile", "production")
+    assert "MAIL_TOKEN" not in shop.fw(*words, "--secrets", "--format", "json").json()
     done = shop.fw(*words, "--secrets")
-    assert done.json()["MAIL_TOKEN"] == _MAIL
+    assert _MAIL in done.text
     assert re.findall(r"\w+_TOKEN", done.err) == ["MAIL_TOKEN"]
     assert "MAIL_TOKEN" not in shop.fw(*words).err
     assert "MAIL_TOKEN" not in shop.fw(*words, "--secrets", "--except", "MAIL_TOKEN").err

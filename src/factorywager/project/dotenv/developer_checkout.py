@@ -40,9 +40,9 @@ def _is_imported_here(layout: DotenvLayout, deadline: Deadline) -> Flow[bool]:
         # A record outlasts its checkout. It counts without a .env only if `fw setup` would not have created one.
         if base_files := [file for file in layout.imported if file.mode is None]:
             return not all(file.is_for_profile for file in base_files)
-        from .editing.linking import plan_copies
+        from .examples import choose_examples
 
-        return not plan_copies(layout)
+        return all(map(os.path.lexists, choose_examples(layout)))
 
     # A checkout that was moved, or is mounted in a container, has no record.
     for file in layout.imported:

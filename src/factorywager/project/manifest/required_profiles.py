@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from factorywager.project.dotenv.syntax.file_names import parse_mode
+from factorywager.project.dotenv.syntax.file_names import find_file_mode
 
-from .compiled import DEFAULT_PROFILE, Manifest
+from .compiled import DEFAULT_PROFILE, DotenvTable, Manifest
 from .deployed_profiles import is_deployed_profile
 
 
-def list_imported_deployments(files: Sequence[str]) -> list[str]:
+def list_imported_deployments(table: DotenvTable) -> list[str]:
     """Return the profiles of deployments that have one of a ``[dotenv]`` table's files."""
-    modes = dict.fromkeys(parse_mode(os.path.basename(file)) for file in files)
+    modes = dict.fromkeys(find_file_mode(table, file) for file in table.files)
     return [mode for mode in modes if mode is not None and is_deployed_profile(mode)]
 
 
@@ -28,13 +27,13 @@ def apply_required_lists(
     Returns:
         The imported variables whose list has ``default``; see `is_required_explicitly`.
     """
-    files_by_variable = {name: table["files"] for table in dotenvs for name in table["variables"]}
+    by_variable = {name: DotenvTable(**table) for table in dotenvs for name in table["variables"]}
     narrowed = []
     for name, table in secrets.items():
         listed = table["required"]
         if not isinstance(listed, list):
             continue
-        deployments = list_imported_deployments(files_by_variable.get(name, ()))
+        deployments = list_imported_deployments(by_variable[name]) if name in by_variable else []
         if deployments and DEFAULT_PROFILE in listed:
             narrowed.append(name)
         if any(profile in deployments for profile in active):

@@ -150,7 +150,7 @@ def _resolve_variables(
     from factorywager.running.redirection import warn_of_emptied_input
     from factorywager.running.selection import collect_blanks
 
-    from .export_guards import find_untracked_lines, reject_older_values
+    from .export_guards import check_injected
 
     manifest = current.project(session).manifest
     current.resolver(session).destination = "file"
@@ -182,12 +182,7 @@ def _resolve_variables(
     resolver = current.resolver(session)
     outcomes = session.run(resolver.read_variables(variables))
     resolver.require(outcomes)
-    if (lines := find_untracked_lines(session, resolver)) is not None:
-        # The template names each setting, so one of .env gets only a warning.
-        settings = lines.select_settings(variables)
-        lines.require_own_values(name for name in variables if name not in settings)
-    if manifest.has_selected_profile:
-        reject_older_values(session, resolver, outcomes, variables if options.force else (), "--force")
+    check_injected(session, resolver, outcomes, force=options.force)
     values = reveal_and_wipe(outcomes) | collect_blanks(resolver, outcomes)
 
     for slot in slots:
