@@ -32,11 +32,20 @@ class Cell(NamedTuple):
 
 
 class Result(NamedTuple):
-    """What the app got, or the end of its output if it did not start; and the warnings and errors of `fw`."""
+    """What the app got.
+
+    Attributes:
+        failure: the end of its output, if it did not start.
+        messages: the warnings and errors of `fw` in this step.
+        start_messages: those of this start alone.
+        start: the same number for all cells that one start shows.
+    """
 
     value: str | None
     failure: str = ""
     messages: str = ""
+    start_messages: str = ""
+    start: int = 0
 
 
 class ProjectCopy(Comparison):
@@ -64,6 +73,7 @@ class ProjectCopy(Comparison):
         self._stand_ins: dict[str, str] = {}
         self._import_messages = ""
         self._step_messages = ""
+        self._starts = 0
         self._profile = ["--profile", "production"] if row.base == ".env.production" else []
 
         directory.mkdir(parents=True)
@@ -120,20 +130,47 @@ class ProjectCopy(Comparison):
         base_lines = self.read_base()
         kept = [name for name, value in values.items() if base_lines.get(name) == value]
 
-        clone = self.root.parent / "teammate/shop"
-        self.command.git("add .")
-        self.command.git("commit -qm Import")
-        self.command.git("clone -q .", str(clone))
-        self.root, self.folder = clone, clone / self.folder.relative_to(self.root)
-        self.env |= {**_make_home(clone.with_name("home")), "MISE_TRUSTED_CONFIG_PATHS": str(clone)}
-        self._allow_direnv()
-
+        self._enter_clone(_make_home(self.root.parent / "teammate/home"), "teammate")
         for name, value in values.items():
             if name not in kept:
                 self.fw("setup", name, *self._profile, stdin=value)
         path = self.folder / self.row.base
         for name in kept:
             path.write_text(path.read_text().replace(f"{name}=\n", f"{name}={values[name]}\n"))
+
+    def deploy(self, lines: Mapping[str, str], shared: Mapping[str, Sequence[str]]) -> None:
+        """Go on as a server: a member of the team, whose clone nobody has set up.
+
+        Args:
+            lines: in plaintext, the server's only dotenv file.
+            shared: by profile, the secrets that the team has.
+        """
+        if not self.program:
+            for path in self._read_files(self.folder).keys() - {".envrc"}:
+                (self.folder / path).unlink()
+            (self.folder / BASE).write_text("".join(f"{name}={value}\n" for name, value in lines.items()))
+            return
+
+        home = _make_home(self.root.parent / "server/home")
+        key = self._start_fw("team", "key", env=home).strip()
+        self._start_fw("team", "init", "author")
+        self._start_fw("team", "add", "server", key)
+        for profile, names in shared.items():
+            self._start_fw("team", "push", *names, "--profile", profile)
+        self._enter_clone(home, "server")
+        self._step_messages = ""
+
+    def _start_fw(self, *words: str, env: Mapping[str, str] | None = None) -> str:
+        return self.start([*self.program, *words], dict(env or {})).decode()
+
+    def _enter_clone(self, home: Mapping[str, str], user: str) -> None:
+        clone = self.root.parent / user / "shop"
+        self.command.git("add .")
+        self.command.git("commit -qm Import")
+        self.command.git("clone -q .", str(clone))
+        self.root, self.folder = clone, clone / self.folder.relative_to(self.root)
+        self.env |= {**home, "MISE_TRUSTED_CONFIG_PATHS": str(clone)}
+        self._allow_direnv()
 
     def add_app(self, folder: str) -> None:
         """Put the row's files into another folder of the workspace, and work there from now on."""
@@ -161,6 +198,7 @@ class ProjectCopy(Comparison):
         commands: Sequence[str | Probe] | None = None,
         mode: str = "development",
         from_root: bool = False,
+        script: str | None = None,
     ) -> None:
         """Start each command once, and record what the app gets.
 
@@ -170,23 +208,32 @@ class ProjectCopy(Comparison):
             commands: by default, the row's.
             mode: the one that a probe runs in.
             from_root: whether `fw run` starts at the root of the workspace.
+            script: a shell script that starts each command.
         """
         run = [*self.program, "run", *options, "--"] if self.program else []
         if run and from_root:
             run = ["env", "-C", str(self.root), *run, "env", "-C", os.path.relpath(self.folder, self.root)]
+        if script is not None:
+            run += ["sh", script]
 
         own_env, self.env = self.env, {**self.env, **(env or {})}
         results = {}
         for command in self.row.commands if commands is None else commands:
             names = [name for name in steps if command != PRINTENV or _SECRET_NAME.search(name)]
             cells = [Cell(steps[name], _label(command), name) for name in names]
+            self._starts += 1
             if self._wanted is not None and not any(cell in self._wanted for cell in cells):
                 continue
+
+            earlier_messages = self._step_messages
             try:
                 values = self._read_app(command, run, mode, env)
-                results |= {cell: Result(self._replace_stand_ins(values[cell.name])) for cell in cells}
+                found = {cell: Result(self._replace_stand_ins(values[cell.name])) for cell in cells}
             except (AssertionError, ValueError, subprocess.TimeoutExpired) as error:
-                results |= dict.fromkeys(cells, Result(None, str(error)[-600:] or "no output"))
+                found = dict.fromkeys(cells, Result(None, str(error)[-600:] or "no output"))
+            messages = self._step_messages.removeprefix(earlier_messages)
+            for cell, result in found.items():
+                results[cell] = result._replace(start_messages=messages, start=self._starts)
 
         for cell, result in results.items():
             self.results[cell] = result._replace(messages=self._import_messages + self._step_messages)
@@ -203,9 +250,11 @@ class ProjectCopy(Comparison):
 
         if isinstance(command, str):  # Nx names the app
             command = re.sub(r" api$", " web", command) if self.folder.name == "web" else command
-        if run:
+        if self.program:
             return self.read(command, run, mode)
-        key = repr((command, mode, env, self.folder.name, self._read_files(self.folder), self._read_files(self.root)))
+        key = repr(
+            (command, run, mode, env, self.folder.name, self._read_files(self.folder), self._read_files(self.root))
+        )
         if key not in self._earlier_starts:
             self._earlier_starts[key] = self.read(command, run, mode)
         return self._earlier_starts[key]

@@ -22,6 +22,21 @@ _PROFILES = {f".env.{name}": {TOKEN: "%s", PASSWORD: "%s"} for name in ("staging
 _WITH_DOLLAR, _WITH_HASH = "Zk39$xQp7 #b", "Vb27 #rcX5"
 _WEB = "apps/web"
 
+# As docs/guides/deploy.md has it: committed settings, and secrets beside them. Production has no use for TYPED.
+_LIVE_SECRETS = ".env.production.local"
+_LIVE_SETTINGS = {PORT: "8080", URL: f"postgres://app:${{{PASSWORD}}}@db.example.com/shop"}
+_DEPLOYED = {
+    BASE: {name: value for name, value in _BUILT.items() if name not in OPTIONS},
+    ".env.example": {**dict.fromkeys(_SECRETS, ""), PORT: "3000", URL: _BUILT[URL]},
+    ".env.production": _LIVE_SETTINGS,
+    _LIVE_SECRETS: dict.fromkeys((TOKEN, PASSWORD, OWN), "%s"),
+}
+
+# A probe names Node by its path, and a script by its name.
+_OVERWRITING_SCRIPT = """case $1 in */node) shift; set -- node "$@" ;; esac
+NODE_OPTIONS=--max-old-space-size=4096 exec "$@"
+"""
+
 
 class Scenario(NamedTuple):
     """The files before the import, and the steps.
@@ -44,6 +59,7 @@ def list_scenarios(releases: Mapping[str, Sequence[str]]) -> dict[str, Scenario]
         "workspace": Scenario(Case({f"{APP}/{BASE}": {TOKEN: "%s", PORT: "3000"}}, APP), _share, needs_dotenv=True),
         "build-url": Scenario(Case({BASE: _BUILT}), _change_part),
         "join": Scenario(layered, _join),
+        "server": Scenario(Case(_DEPLOYED), _serve, needs_dotenv=True),
         "leave": Scenario(layered, _leave),
     }
     for version, program in releases.items():
@@ -143,6 +159,22 @@ def _join(app: ProjectCopy) -> None:
     app.look({TOKEN: "set-dollar-referenced"})
 
 
+def _serve(app: ProjectCopy) -> None:
+    with (app.root / ".gitignore").open("a") as ignored:
+        ignored.write("!*.example\n!.env.production\n!.envrc\n")
+    app.import_files()
+    app.import_files(_LIVE_SECRETS)
+
+    secrets = {name: app.secrets[_LIVE_SECRETS, name] for name in _DEPLOYED[_LIVE_SECRETS]}
+    app.deploy({**secrets, **_LIVE_SETTINGS}, shared={"default": [*_SECRETS], "production": [*secrets]})
+
+    production, names = ("--profile", "production"), (TOKEN, TYPED, URL, PORT)
+    commands = [*list_production_commands(app.row), *app.row.commands][:1]
+    app.look(dict.fromkeys(names, "server"), *production, commands=commands, mode="production")
+    app.fw("setup", *production)
+    app.look(dict.fromkeys(names, "server-setup"), *production, commands=commands, mode="production")
+
+
 def _upgrade(version: str, release: Sequence[str], app: ProjectCopy) -> None:
     app.import_files(program=release)
     app.look(dict.fromkeys((TOKEN, PASSWORD, URL, PORT), f"upgrade-{version}"), commands=[*app.row.commands, PRINTENV])
@@ -151,4 +183,7 @@ def _upgrade(version: str, release: Sequence[str], app: ProjectCopy) -> None:
 
 def _leave(app: ProjectCopy) -> None:
     app.import_files()
+    if any(path == "package.json" or path.endswith("js") for path in app.row.files):
+        app.write("start.sh", _OVERWRITING_SCRIPT)
+        app.look(dict.fromkeys((TOKEN, PASSWORD, URL), "options-overwritten"), script="start.sh")
     app.undo("undo")

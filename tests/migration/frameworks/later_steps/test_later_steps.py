@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -19,7 +20,7 @@ from migration.frameworks.rows import ROWS
 from .production import add_nx_build
 from .project_copy import PRINTENV
 from .scenarios import Scenario, list_scenarios
-from .verdicts import FAILS, SILENT, RowRun
+from .verdicts import REFUSED, WRONG, RowRun
 
 pytestmark = [pytest.mark.long, pytest.mark.release]
 
@@ -37,10 +38,7 @@ _WITHOUT_SECRETS = ("node:react-native-config",)  # it gets no moved secret, as 
 _REJECTING_OPTIONS = ("node:expo",)  # it does not start if .env has NODE_OPTIONS
 _DEPLOYING = ("serverless",)
 
-# By row, the steps in which the app silently gets another value than in plaintext. The list may only shrink.
-# The manual explains each: a `$` that the tool cuts in plaintext too,
-# Laravel's files of modes, which replace .env, and the caller's variable, which wins.
-KNOWN_STEPS = json.loads(Path(__file__).with_name("known_steps.json").read_text())
+KNOWN_STEPS = tomllib.loads(Path(__file__).with_name("known_steps.toml").read_text())["known"]
 
 _ROW_NAMES = [name for name, row in ROWS.items() if "lone" in row.cases and name not in _WITHOUT_SECRETS]
 
@@ -82,5 +80,6 @@ def test_later_steps_give_the_values_of_plaintext_and_of_the_last_release(tmp_pa
     assert [difference for difference in run.differences if difference.right_in] == []
 
     # Only a release says what a command without the tool must get.
-    wrong = [difference.cell for difference in run.differences if difference.verdict in (SILENT, FAILS)]
-    assert sorted({cell.step for cell in wrong if cell.command != PRINTENV}) == KNOWN_STEPS.get(name, [])
+    wrong = [difference.cell for difference in run.differences if difference.verdict in (*WRONG, REFUSED)]
+    found = sorted({f"{cell.step} {cell.name}" for cell in wrong if cell.command != PRINTENV})
+    assert found == sorted(cell for group in KNOWN_STEPS if name in group["rows"] for cell in group["cells"])

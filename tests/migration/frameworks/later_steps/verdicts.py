@@ -16,9 +16,16 @@ from migration.frameworks.rows import Row
 from .project_copy import Cell, ProjectCopy, Result
 from .scenarios import PASSWORD, URL, Scenario
 
-EQUAL, WARNED, SILENT, FAILS = "equal", "warned", "silent", "fails"
+EQUAL = "equal"
+NOISY = "noisy"  # the right value, with a warning
+REFUSED = "refused"  # `fw` did not start the command, and named a variable
+WARNED = "warned"  # a wrong value, with a warning that names it
+SILENT = "silent"
+FAILS = "fails"
+WRONG = (WARNED, SILENT, FAILS)
 
 _TODAY = [sys.executable, "-m", "factorywager"]
+_ANY_NAME = re.compile(rf"\b({'|'.join(NAMES)})\b")
 _UNBUILT_URL = re.compile(r"\$\{SHOP_|:@")  # the tool does not build it in plaintext either
 
 
@@ -26,8 +33,7 @@ class Difference(NamedTuple):
     """A cell in which today's `fw` differs from plaintext.
 
     Attributes:
-        verdict: `WARNED` if a warning or a refusal names the variable.
-        right_in: the releases that gave the value of plaintext.
+        right_in: the releases that did better: they gave the value of plaintext, and no warning if today's is `NOISY`.
     """
 
     cell: Cell
@@ -70,8 +76,11 @@ class RowRun:
         right_in: dict[Cell, list[str]] = {cell: [] for cell, verdict in verdicts.items() if verdict != EQUAL}
         for version, program in self._releases.items() if right_in else ():
             released = self._play(f"{title}/{version}", scenario, program, right_in)
+            earlier = {cell: self._judge(cell, expected[cell], released[cell]) for cell in released if cell in expected}
             for cell, versions in right_in.items():
-                if self._judge(cell, expected[cell], released[cell]) == EQUAL:
+                if verdicts[cell] == REFUSED and _spares_wrong_value(cell, today, earlier):
+                    continue
+                if earlier[cell] == EQUAL or (earlier[cell] == NOISY and verdicts[cell] != NOISY):
                     versions.append(version)
 
         for cell, versions in right_in.items():
@@ -86,14 +95,28 @@ class RowRun:
 
     def _judge(self, cell: Cell, expected: str | None, result: Result) -> str:
         if result.failure:
-            return WARNED if re.search(rf"(?m)^error: .*\b({'|'.join(NAMES)})\b", result.messages) else FAILS
+            return REFUSED if re.search(rf"(?m)^error: .*{_ANY_NAME.pattern}", result.start_messages) else FAILS
 
         value = result.value
         if cell.name in OPTIONS and not self._is_deployed:
             value = remove_preload(dict.fromkeys(OPTIONS, value))[cell.name]
         if value == expected:
-            return EQUAL
+            warnings = result.start_messages.splitlines()
+            return NOISY if any(_is_named(cell, text) or not _ANY_NAME.search(text) for text in warnings) else EQUAL
         if re.search(r"\$\{(TURBO_)?FW_|preload", value or ""):  # no warning excuses these
             return FAILS
-        names = f"{URL}|{PASSWORD}" if cell.name == URL else cell.name  # the URL is built from the password
-        return WARNED if re.search(rf"\b({names})\b", result.messages) else SILENT
+        return WARNED if _is_named(cell, result.messages) else SILENT
+
+
+def _is_named(cell: Cell, messages: str) -> bool:
+    names = f"{URL}|{PASSWORD}" if cell.name == URL else cell.name  # the URL is built from the password
+    return re.search(rf"\b({names})\b", messages) is not None
+
+
+def _spares_wrong_value(cell: Cell, today: Mapping[Cell, Result], earlier: Mapping[Cell, str]) -> bool:
+    """Whether a refusal names another variable of the same start, to which the release gave a wrong value."""
+    refusal = today[cell]
+    return any(
+        verdict in WRONG and today[other].start == refusal.start and _is_named(other, refusal.start_messages)
+        for other, verdict in earlier.items()
+    )
