@@ -177,14 +177,15 @@ def test_a_reference_expanded_by_a_loader_does_not_override_a_profile(library, a
     assert library.run(ada, code, delivered) == [read_token(LIVE)]
     assert library.run(ada, code, capture_run(ada, **MINE)) == [MINE[TOKEN]]
     code = "dotenv.main.load_dotenv('.env'); result = blocking.load(profile='production')"
-    assert library.run(ada, code, delivered) == "BestPracticeWarning"
-    assert library.run(ada, code, capture_run(ada, "--profile production")) is True
+    code += f" and os.environ[{TOKEN!r}]"
+    assert library.run(ada, code, delivered) == read_token(LIVE)
+    assert library.run(ada, code, capture_run(ada, "--profile production")) == read_token(LIVE)
 
 
-def test_library_calls_with_a_profile_warn_if_python_dotenv_already_loaded_dotenv(library, ada):
+def test_library_calls_with_a_profile_replace_what_python_dotenv_has_loaded(library, ada):
     for call in ("load", "load_dotenv", "resolve", "Settings"):
         code = f"dotenv.main.load_dotenv('.env'); result = CALLS[{call!r}]()[{HOST!r}]"
-        assert library.run(ada, code, PRODUCTION) == "BestPracticeWarning"
+        assert library.run(ada, code, PRODUCTION) == "live.test"
         assert library.run(ada, code, PRODUCTION | {HOST: "mine.test"}) == "mine.test"
         assert library.run(ada, code) == "dev.test"
 
