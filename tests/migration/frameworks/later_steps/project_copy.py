@@ -155,9 +155,13 @@ class ProjectCopy(Comparison):
         key = self._start_fw("team", "key", env=home).strip()
         self._start_fw("team", "init", "author")
         self._start_fw("team", "add", "server", key)
+        # The import may leave a secret in its file. The server then gets that one from its environment.
+        texts = "".join(self._read_files(self.folder).values())
+        kept = {name for (_, name), secret in self.secrets.items() if secret in texts}
         for profile, names in shared.items():
-            self._start_fw("team", "push", *names, "--profile", profile)
-        self._enter_clone(home, "server")
+            if moved := [name for name in names if name not in kept]:
+                self._start_fw("team", "push", *moved, "--profile", profile)
+        self._enter_clone(home | {name: lines[name] for name in kept & lines.keys()}, "server")
         self._step_messages = ""
 
     def _start_fw(self, *words: str, env: Mapping[str, str] | None = None) -> str:
