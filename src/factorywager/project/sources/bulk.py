@@ -110,7 +110,7 @@ def _has_team_file() -> bool:
 
 def _omit_answered(services: Mapping[str, list[Reference]], results: ReferenceResults) -> dict[str, list[Reference]]:
     answered = {*results.values, *results.failures}
-    return {service: [each for each in group if each not in answered] for service, group in services.items()}
+    return {service: [wanted for wanted in group if wanted not in answered] for service, group in services.items()}
 
 
 def _read_from_provider(

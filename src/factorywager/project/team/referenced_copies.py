@@ -38,5 +38,5 @@ def map_outdated_copies(own: Operations, team: Operations, refs: Collection[Ref]
                 if any(pair.own in refs for pair in copies.list_pairs(declaration))
             ]
             differences = yield from copies.find_differences(declarations)
-            outdated |= {each.pair.own: each.pair.team for each in differences if each.is_outdated}
+            outdated |= {copy.pair.own: copy.pair.team for copy in differences if copy.is_outdated}
     return outdated

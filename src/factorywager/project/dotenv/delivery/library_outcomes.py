@@ -72,12 +72,7 @@ def resolve_with_lines(
         replaced = [name for name in lines.names if name in names]
 
         others: dict[str, str | None] = {**resolver.environment, **dict.fromkeys(unreadable)}
-        for name in lines.collect_parts(replaced) & outcomes.keys():
-            outcome = outcomes[name]
-            if outcome.value is not None:
-                others[name] = os.fsdecode(bytes(outcome.value.bytes))
-            elif outcome.is_error:
-                others[name] = None
+        others |= _reveal_parts(outcomes, lines.collect_parts(replaced))
 
         values = yield from lines.read_values(replaced, others)
         result = {name: outcomes[name] for name in names if name in outcomes and name not in values}
@@ -85,6 +80,18 @@ def resolve_with_lines(
     finally:
         wipe_outcomes({name: outcome for name, outcome in outcomes.items() if result.get(name) is not outcome})
     return {name: result[name] for name in names if name in result}
+
+
+def _reveal_parts(outcomes: dict[str, ValueOutcome], parts: set[str]) -> dict[str, str | None]:
+    """Return the text of each part that has a value, and ``None`` for one that could not be read."""
+    texts: dict[str, str | None] = {}
+    for name in parts & outcomes.keys():
+        outcome = outcomes[name]
+        if outcome.value is not None:
+            texts[name] = os.fsdecode(bytes(outcome.value.bytes))
+        elif outcome.is_error:
+            texts[name] = None
+    return texts
 
 
 def _make_outcome(resolver: Resolver, lines: LibraryLines, name: str, text: str | None) -> ValueOutcome:

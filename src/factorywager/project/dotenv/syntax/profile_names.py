@@ -36,8 +36,8 @@ def suggest_profile(path: str, known: Collection[str]) -> str | None:
 
     # dev.env is all that development has, but .env.dev.db goes with .env.dev.
     words = _DEPLOYMENTS | _OWN_COMPUTER if has_parts else _DEPLOYMENTS
-    found = words.intersection(parts) or _select_deployment_folders(folders)
-    named = {_respell(word, known) for word in found}
+    profile_words = words.intersection(parts) or _select_deployment_folders(folders)
+    named = {_respell(word, known) for word in profile_words}
     if has_parts and parts[0] in known and not named:
         return parts[0]
     if named:
