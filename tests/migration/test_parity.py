@@ -80,6 +80,29 @@ def test_migrate_rejects_the_file_of_an_undeclared_profile(command: CommandLine)
     assert "[profiles]" in refused.err
 
 
+def test_migrate_keeps_a_deployments_file_out_of_the_default_profile(command: CommandLine) -> None:
+    (command.directory / ".env.api.secrets").write_text(_KEY)
+    for name in (".env.prod.db", ".env.production"):
+        (command.directory / name).write_text("DB_PASSWORD=made-up-production-1\n")
+    for files in (".env.prod.db", ".env.api.secrets .env.production"):
+        assert f"run `fw import {files.split()[-1]}`" in command.fw(f"migrate --declare {files}", status=2).err
+
+    command.fw("migrate --declare .env.api.secrets")
+    command.fw("migrate .env.prod.db", status=2)
+    command.fw("import .env.prod.db")
+    command.fw("get DB_PASSWORD", status=3)
+    assert command.fw("get DB_PASSWORD --profile production").text == "made-up-production-1\n"
+
+
+def test_init_requires_a_deployments_secret_only_in_its_profile(command: CommandLine) -> None:
+    (command.directory / ".env").write_text(_KEY)
+    (command.directory / ".env.prod.db").write_text("DB_PASSWORD=made-up-production-1\n")
+    command.fw("project init")
+    manifest = (command.directory / "factorywager.toml").read_text()
+    assert "[profiles.prod]" in manifest
+    assert 'required = ["prod"]' in manifest
+
+
 def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> None:
     env = command.directory / ".env"
     env.write_text(f"{_KEY}PORT=3000\n")

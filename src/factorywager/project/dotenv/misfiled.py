@@ -12,7 +12,7 @@ from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.model.shell import quote_argument
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES, find_file_mode
-from factorywager.project.dotenv.syntax.profile_names import is_for_own_computer, mentions_deployment, suggest_profile
+from factorywager.project.dotenv.syntax.profile_names import suggest_deployment
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -88,11 +88,7 @@ def _suggest_profiles(layout: DotenvLayout, named: str | None) -> dict[str, tupl
     for path in layout.table.files:
         if path in USUAL_NAMES or path in layout.table.profiles:
             continue
-        profile = suggest_profile(path, profiles)
-        if profile is None or is_for_own_computer(profile):
-            continue
-        # A name such as .env.api.secrets is no evidence against a project that works.
-        if profile or mentions_deployment(os.path.basename(path)):
+        if (profile := suggest_deployment(path, profiles)) is not None:
             suggested[layout.resolve_path(path)] = path, profile
     return suggested
 

@@ -30,6 +30,7 @@ from factorywager.model.ref import is_reserved, variable_to_entry_name
 from factorywager.model.reference import is_reference, parse
 from factorywager.model.standard_names import name_for_variable
 from factorywager.project.dotenv.syntax.file_names import parse_profile
+from factorywager.project.dotenv.syntax.profile_names import suggest_deployment
 from factorywager.project.folder_services import find_folder_service
 from factorywager.project.kinds.inference import infer_type
 from factorywager.project.value_files import ValueFile
@@ -242,7 +243,12 @@ class DeclarationDrafts:
     @property
     def profiles(self) -> list[str]:
         """The profiles that have a file of their own."""
-        return sorted({profile for file in self.list_plaintext_files(self._drafts) if (profile := parse_profile(file))})
+        return sorted({*filter(None, map(self._find_profile, self.list_plaintext_files(self._drafts)))})
+
+    def _find_profile(self, file: str) -> str | None:
+        """Return the profile that an import would give a file, which is empty if it would ask."""
+        known = [*filter(None, (parse_profile(os.path.basename(path)) for path in self._paths))]
+        return parse_profile(file) or suggest_deployment(os.path.basename(file), known)
 
     def build_declarations(
         self, service: str | None, *, above: Sequence[str] = (), file_sources: Mapping[str, str] = MappingProxyType({})
@@ -292,7 +298,7 @@ class DeclarationDrafts:
             # If .env lacks a variable that .env.production has, only production requires it.
             usual_file = self._find_usual_file()
             if usual_file is not None and usual_file not in draft.files_with_value:
-                profiles_with_value = sorted(filter(None, map(parse_profile, draft.files_with_value)))
+                profiles_with_value = sorted({*filter(None, map(self._find_profile, draft.files_with_value))})
                 return profiles_with_value or False
 
         # If an example or the source code mentions it too, any profile may need it.
@@ -300,7 +306,7 @@ class DeclarationDrafts:
             return None
 
         # If .env.production has it, but neither .env nor .env.staging, only production requires it.
-        profiles = {parse_profile(file) for file in draft.files}
+        profiles = {self._find_profile(file) or None for file in draft.files}
         if None not in profiles and profiles < set(self.profiles):
             return sorted(filter(None, profiles))
         return None
@@ -310,7 +316,7 @@ class DeclarationDrafts:
         for file in (_BASE_FILE, _LOCAL_FILE):
             if file in self._in_use:
                 return file
-        return next((file for file in self._in_use if parse_profile(file) is None), None)
+        return next((file for file in self._in_use if self._find_profile(file) is None), None)
 
     def _record_occurrence(self, name: str, place: str) -> VariableDraft:
         draft = self._drafts.setdefault(name, VariableDraft())

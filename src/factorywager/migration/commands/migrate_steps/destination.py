@@ -8,16 +8,19 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.cli.project import current
-from factorywager.errors import NotFoundError
+from factorywager.errors import ArgumentValueError, NotFoundError
 from factorywager.formats import dotenv
+from factorywager.migration.importing.file_profiles import format_listed_path
 from factorywager.migration.importing.finding import can_manifest_cover
 from factorywager.migration.project_services import ProjectServices, find_common_folder, is_settings_folder
 from factorywager.migration.selection import find_tool_service
 from factorywager.migration.starting.folder import TASK_FILES
 from factorywager.model.paths import format_path, identify_path
+from factorywager.model.shell import quote_argument
 from factorywager.project import folder_services
-from factorywager.project.dotenv.syntax.file_names import parse_profile
-from factorywager.project.location import may_have_project
+from factorywager.project.dotenv.syntax.file_names import parse_mode, parse_profile
+from factorywager.project.dotenv.syntax.profile_names import mentions_deployment, suggest_deployment
+from factorywager.project.location import is_within, may_have_project
 from factorywager.project.manifest_file import find_manifest_in
 from factorywager.project.needs.declaration_drafts import DeclarationDrafts
 from factorywager.project.needs.initial import derive_subproject_service
@@ -67,7 +70,8 @@ def find_destination(
         journals: the earlier migrations.
 
     Raises:
-        ArgumentValueError: the manifest is not valid, or lacks the files' profile; or they have several services.
+        ArgumentValueError: the manifest is not valid, or lacks the files' profile; they have several services; or a
+            deployment's secrets would become development's.
     """
     cwd = identify_path(os.curdir)
     if not session.has_named_service and (tool_service := find_tool_service(sources)) is not None:
@@ -81,9 +85,33 @@ def find_destination(
             return MigrationDestination(session.service, session.service, cwd)
         folder = cwd
 
-    if options.declare:
-        return _find_declared_destination(session, sources, journals, folder, cwd)
-    return _find_undeclared_destination(session, sources, journals, folder, cwd)
+    find = _find_declared_destination if options.declare else _find_undeclared_destination
+    destination = find(session, sources, journals, folder, cwd)
+    if (options.declare or destination.project) and not (session.has_named_service or session.settings.profiles):
+        _reject_deployment_files(sources, destination)
+    return destination
+
+
+def _reject_deployment_files(sources: Sequence[ValueFile], destination: MigrationDestination) -> None:
+    """Keep a deployment's dotenv file out of a project's default profile, which the whole team may get.
+
+    Raises:
+        ArgumentValueError: there is such a file.
+    """
+    if destination.service != destination.base_service:
+        return
+    known = () if destination.project is None else destination.project.profiles
+    for source in sources:
+        if source.path is None or not dotenv.recognizes(name := os.path.basename(source.path)):
+            continue
+        is_inside = is_within(source.path, destination.folder)
+        path = format_listed_path(source.path, destination.folder) if is_inside else name
+        if mentions_deployment(parse_mode(name) or "") or suggest_deployment(path, known) is not None:
+            file = format_path(source.path)
+            raise ArgumentValueError(
+                f"{file} is named like a deployment's file, but its secrets would become development's",
+                hint=f"run `fw import {quote_argument(file)}`, which gives it a profile",
+            )
 
 
 def _find_declared_destination(

@@ -49,6 +49,14 @@ def suggest_profile(path: str, known: Collection[str]) -> str | None:
     return UNCLEAR if has_parts and "local" not in parts else None
 
 
+def suggest_deployment(path: str, known: Collection[str]) -> str | None:
+    """Like `suggest_profile`, but only for a name that is evidence against development, unlike ``.env.api.secrets``."""
+    profile = suggest_profile(path, known)
+    if profile is None or is_for_own_computer(profile):
+        return None
+    return profile if profile or mentions_deployment(path.rpartition("/")[2]) else None
+
+
 def mentions_deployment(name: str) -> bool:
     """Whether a file's or a profile's name has a word such as ``prod``."""
     return not _DEPLOYMENTS.isdisjoint(re.findall("[a-z]+", name.lower()))
