@@ -32,7 +32,7 @@ def share_project(tmp_path, files=FILES):
     write_project(alice, alice.home / "shop", files)
     alice.fw("import .env")
     with (alice.directory / "factorywager.toml").open("a") as manifest:
-        for name in ("production", "eu", "test"):
+        for name in ("production", "eu", "test", "ci"):
             manifest.write(f'[profiles.{name}]\ninherits = ["default"]\n')
     alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE_KEY)
     for line in ("team init alice", "team push API_KEY SESSION_SECRET", f"team push API_KEY {PRODUCTION}"):
@@ -72,7 +72,8 @@ def test_no_command_gives_a_servers_profile_the_teams_development_secret(server)
         assert f"`fw set SESSION_SECRET {PRODUCTION}`" in done.err
     assert "is required but missing" in server.fw(f"project explain SESSION_SECRET {PRODUCTION}").text
     assert "only development's value" in server.fw(f"run --profile eu {SHOW}", status=3).err
-    assert server.fw(f"run --profile test {SHOW}").text.split() == [DEV_KEY, DEV_SESSION]
+    for profile in ("test", "ci"):
+        assert server.fw(f"run --profile {profile} {SHOW}").text.split() == [DEV_KEY, DEV_SESSION]
 
     # The ways on.
     assert "`--profile default,production`" in server.fw(f"run {PRODUCTION} {SHOW}", status=3).err
@@ -114,11 +115,31 @@ def test_a_copy_in_the_servers_store_or_a_sample_does_not_stand_in(server):
 
 
 def test_a_committed_dotenv_file_does_not_make_a_clone_a_developers(author):
-    author.shell("git add -f .env")
+    (author.directory / ".gitignore").write_text(".env.production\n")
     server = clone(author)
     server.fw(f"run {PRODUCTION} {SHOW}", status=3)
     server.fw(f"get SESSION_SECRET {PRODUCTION}", status=3, env=WITHOUT_GIT)
     assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+
+    # An archive has no .git, and neither has a developer's folder in a container.
+    shutil.rmtree(server.directory / ".git")
+    server.fw(f"get SESSION_SECRET {PRODUCTION}", status=3)
+    (server.directory / ".gitignore").write_text(".env*\n")
+    assert server.fw(f"get SESSION_SECRET {PRODUCTION}").text.split() == [DEV_SESSION]
+
+
+@pytest.mark.parametrize(
+    "loader", [{}, pytest.param({"package.json": '{"dependencies": {"next": "15"}}'}, marks=pytest.mark.long)]
+)
+def test_productions_file_in_the_place_of_dotenv_does_not_make_a_clone_a_developers(tmp_path, loader):
+    alice = share_project(tmp_path, FILES | loader)
+    (alice.directory / ".env.production").write_text(f"API_KEY={LIVE_KEY}\n")
+    alice.fw("import .env.production")
+    alice.shell("git add -f .env.production")
+    server = clone(alice)
+    for command in ("ln -s", "rm .env && cp"):
+        server.shell(f"{command} .env.production .env")
+        assert not server.fw(f"get SESSION_SECRET {PRODUCTION}", status=3).text
 
 
 def test_a_profile_inherits_in_a_developers_checkout_and_its_worktrees(author, server):
@@ -218,6 +239,9 @@ def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path,
     server = clone(alice)
     done = server.fw(f"run {PRODUCTION} -- sh -c", 'echo "$API_KEY ${SESSION_SECRET-unset}"', env={"DEBUG": "0"})
     assert (done.text.split(), done.err) == ([LIVE_KEY, "unset"], "")
+    done = alice.fw(f"export --secrets --format json {PRODUCTION}")
+    assert json.loads(done.text) == {"API_KEY": LIVE_KEY}
+    assert "skipped SESSION_SECRET, for which production has no value" in done.err
 
 
 def test_a_list_that_spares_production_changes_nothing_for_other_profiles(command):

@@ -8,7 +8,7 @@ from .compiled import DEFAULT_PROFILE
 
 # Every other name may be a deployment's, such as `eu` or a customer's.
 _LOCAL_PROFILES: Final = frozenset(
-    {DEFAULT_PROFILE, "dev", "develop", "development", "local", "test", "tests", "testing", "e2e"}
+    {DEFAULT_PROFILE, "dev", "develop", "development", "local", "test", "tests", "testing", "e2e", "ci"}
 )
 
 
