@@ -106,6 +106,25 @@ def test_a_line_that_passes_its_own_variable_on_is_no_conflict(
     assert _judge(shop, "docker compose up app") == expected
 
 
+@pytest.mark.parametrize(
+    ("name", "use", "expected"),
+    [
+        ("TAG", "image: app:${TAG:-latest}", WARNED),
+        ("TAG", "image: app:${TAGS}", REFUSED),
+        ("PORT", "ports: ['${PORT}:3000']", WARNED),
+        ("PORT", "ports: ['${PORT}:${PORT}']", REFUSED),
+        ("COMPOSE_PROJECT_NAME", "image: app", WARNED),
+    ],
+)
+def test_compose_is_not_refused_for_a_setting_that_is_meant_for_itself(
+    shop: Checkout, name: str, use: str, expected: str
+) -> None:
+    compose = f"services:\n  app:\n    env_file: .env\n    {use}"
+    files = {".env": f"{name}=3000", ".env.production": f"{name}=80", "compose.yaml": compose}
+    shop.add(files, "compose-env-file", toml=PRODUCTION)
+    assert _judge(shop, "docker compose up") == expected
+
+
 @pytest.mark.parametrize(("others", "hint"), [("python-dotenv", "NAME=${NAME:-VALUE}"), ("dotenv", "`environment`")])
 def test_a_default_is_suggested_only_if_every_loader_expands_it(shop: Checkout, others: str, hint: str) -> None:
     shop.add(_FILES | _COMPOSE, f"compose-env-file {others}", toml=PRODUCTION)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
@@ -33,6 +34,7 @@ _CREATING_NOTHING: Final = (
 _UNCERTAIN_OPTIONS: Final = frozenset(
     {"--project-directory", "--env-from-file", "--dry-run", "--help", "-h", "--no-recreate", "--scale"}
 )
+_OWN_KEYS: Final = ("image", "container_name", "restart", "platform", "volumes")  # an app sees nothing of these
 
 
 class _UncertainError(Exception):
@@ -63,7 +65,7 @@ def find_service_taking(
         for service in _list_started(services, operands[1:], options):
             is_given = name in given_names and [service] == operands[1:]
             if not is_given and _takes_from_base_file(layout, services[service], name):
-                return service
+                return None if _is_meant_for_compose(services, name) else service
     except _UncertainError:
         return None
     return None if "COMPOSE_PROFILES" in variables else ""
@@ -156,6 +158,16 @@ def _collect(definitions: Iterable[ComposeService], key: str) -> list[str]:
     """Return the words of a list, or the keys of a mapping, from all definitions of a service."""
     entries = [entry for service in definitions for entry in list_values(service.definition, key)]
     return [str(word) for entry in entries for word in (entry if isinstance(entry, dict) else [entry])]
+
+
+def _is_meant_for_compose(services: Mapping[str, Sequence[ComposeService]], name: str) -> bool:
+    """Whether Compose itself uses a variable, as in ``image: app:${TAG}``, so that no container may need it."""
+    variable = rf"\$(?:{re.escape(name)}\b|\{{{re.escape(name)}\b[^}}]*\}})"
+    definitions = [service for own in services.values() for service in own]
+    texts = [text for key in _OWN_KEYS for text in _collect(definitions, key)]
+    # With "${PORT}:3000", the app has to go on listening on 3000.
+    is_host_port = any(re.search(rf"{variable}:\d", text) for text in _collect(definitions, "ports"))
+    return name.startswith("COMPOSE_") or is_host_port or any(re.search(variable, text) for text in texts)
 
 
 def _takes_from_base_file(layout: DotenvLayout, definitions: Sequence[ComposeService], name: str) -> bool:
