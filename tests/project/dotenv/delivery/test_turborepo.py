@@ -70,3 +70,25 @@ def test_run_warns_if_the_installed_turborepo_drops_the_references(
     text = (shop.root / ".env").read_text().replace("${FW_", "${TURBO_FW_")
     shop.write({".env": text, "node_modules/turbo/package.json": json.dumps({"version": version})})
     shop.deliver(_BUILD).assert_messages(message)
+    shop.deliver(f"{_BUILD} --env-mode=loose").assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("is_global", "task", "may_replay"),
+    [
+        (False, "dev", False),
+        (False, "lint", False),
+        (False, "start", True),
+        (False, "$TASK", True),
+        (True, "dev", False),
+        (True, "lint", True),
+    ],
+)
+def test_a_remote_cache_is_warned_of_only_for_a_task_that_lacks_the_entry(
+    shop: Checkout, is_global: bool, task: str, may_replay: bool
+) -> None:
+    _add_project(shop)
+    tasks = {"build": {"inputs": [".env"]}, "lint": {}, "dev": {"cache": False}, "start": {"dependsOn": ["^build"]}}
+    shop.write({"turbo.json": json.dumps({"tasks": tasks, "globalDependencies": [".env"] if is_global else []})})
+    message = "warning: Turborepo may replay" if may_replay else None
+    shop.deliver(f"TURBO_TOKEN=x turbo run {task}").assert_messages(message)

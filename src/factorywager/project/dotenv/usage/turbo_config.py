@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
@@ -139,6 +139,28 @@ def list_digest_places(root: TurboConfig, dotenv_paths: Collection[str]) -> dict
                 is_listed = any(owner.lists(DIGEST_VARIABLE, *env_keys) for owner, env_keys in env_lists)
                 places[TurboEntry(config.path, keys, DIGEST_VARIABLE)] = is_global or is_listed
     return places
+
+
+def may_replay(root: TurboConfig, missing: Collection[TurboEntry], command: str) -> bool:
+    """Whether a command may start a cached task that lacks one of these entries, which `turbo dev` often does not."""
+    configs = [root, *filter(None, map(read_config, list_packages(root.folder)))]
+    tasks = [(config, (config.tasks_key, key)) for config in configs for key in config.list_tasks()]
+
+    def list_names(words: Iterable[str]) -> set[str]:
+        return {word.lstrip("^").rpartition("#")[2] for word in words}
+
+    known = list_names(keys[1] for _, keys in tasks)
+    names = list_names(command.split()) & known or known
+    while True:
+        started = [(config, keys) for config, keys in tasks if list_names(keys[1:]) <= names]
+        needed = [word for config, keys in started for word in config.list_strings(*keys, "dependsOn")]
+        if list_names(needed) <= names:
+            break
+        names |= list_names(needed)
+
+    if any(len(entry.keys) < 3 for entry in missing):  # a global list
+        return any(config.get(*keys, "cache") is not False for config, keys in started)
+    return not names.isdisjoint(list_names(entry.keys[1] for entry in missing))
 
 
 _Definition = tuple[TurboConfig, tuple[str, ...]]  # a file, and the keys of a task or of one of its lists in it
