@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.project.dotenv.syntax.header import HEADER, PROFILE_HEADER
+from factorywager.project.dotenv.values import find_who_emptied
 from factorywager.running.empty_variables import describe_emptied_profile_secrets
 from harness.command_line import CommandLine
 
@@ -77,3 +79,22 @@ def test_a_profile_s_file_is_not_blamed_for_what_the_caller_or_the_base_file_has
     shop.add({".env": "KEY=dev # reference\nPORT=80", ".env.production": "KEY=live # reference\nPORT=80"}, NEXT)
     resolver = shop.open(dict(word.split("=") for word in caller.split()))
     assert list(describe_emptied_profile_secrets(resolver)) == []
+
+
+@pytest.mark.parametrize(
+    ("header", "names", "caller", "expected"),
+    [
+        (PROFILE_HEADER, "KEY OTHER", {"KEY": "", "OTHER": ""}, "reader"),
+        (PROFILE_HEADER, "KEY", {"KEY": "", "DIRENV_DIR": "-/shop"}, "reader"),
+        (PROFILE_HEADER, "KEY", {"KEY": ""}, "unknown"),
+        (PROFILE_HEADER, "KEY OTHER", {"KEY": ""}, "unknown"),
+        (HEADER, "KEY OTHER", {"KEY": "", "OTHER": ""}, "unknown"),
+    ],
+)
+def test_a_servers_file_was_read_if_all_of_its_references_are_empty(
+    shop: Checkout, header: tuple[str, str], names: str, caller: dict[str, str], expected: str
+) -> None:
+    lines = [*header, *(f"{name}=live # reference" for name in names.split())]
+    shop.add({".env": "\n".join(lines)}, PYTHON, is_set_up=False)
+    [layout] = shop.open(caller).dotenv.layouts
+    assert find_who_emptied(layout, "KEY", caller) == expected
