@@ -692,3 +692,20 @@ def test_a_refused_honcho_passes_the_secret_on_without_the_named_line(tmp_path):
     (number,) = re.findall(r"delete the line \.env:(\d+)", read_refusal(shell, start))
     shell.require_success(f"sed -i {number}d .env")
     assert shell.user.fw(*shlex.split(start)).text == f"{TOKEN}\n"
+
+
+@pytest.mark.long
+def test_a_refused_honcho_gets_each_profiles_secret_after_the_advised_steps(tmp_path):
+    files = {".env": f"API_TOKEN={TOKEN}\nDB_PASSWORD={OTHER}\n", ".env.test": "API_TOKEN=test\n"}
+    shell = Shell(tmp_path)
+    write_project(shell.user, shell.root, {**files, ".env.staging": f"API_TOKEN={LIVE}\n"})
+    (shell.root / "requirements.txt").write_text("honcho\n")
+    shell.user.fw("import .env .env.staging", status=20)
+    shell.user.env["PATH"] = build_environment()["PATH"]
+    start = "-- honcho run printenv API_TOKEN"
+    hint = read_refusal(shell, f"run --profile staging {start}")
+    ((number, command),) = re.findall(r"value of \.env:(\d+) with `fw (.+?)`", hint)
+    shell.user.fw(command, stdin=TOKEN)
+    shell.require_success(f"sed -i {number}d .env")
+    assert read_silently(shell, f"run --profile staging {start}") == f"{LIVE}\n"
+    assert shell.user.fw(f"run {start}").text == f"{TOKEN}\n"
