@@ -209,6 +209,33 @@ def test_setup_with_a_profile_writes_only_the_secrets_lines_and_the_clone_stays_
     assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
 
 
+def test_the_advice_on_a_server_keeps_its_profile(tmp_path):
+    author = share_project(tmp_path, {**FILES, "compose.yaml": "services:\n  app:\n    env_file: .env\n"})
+    author.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    author.fw(f"team push SESSION_SECRET {PRODUCTION}")
+    manifest = author.directory / "factorywager.toml"
+    manifest.write_text(f"{manifest.read_text()}[secrets.EXTRA]\nrequired = false\n")
+    server = clone(author)
+    server.fw(f"setup {PRODUCTION}")
+    code = """
+from factorywager.blocking import resolve
+try:
+    resolve("EXTRA", profile="production")
+except Exception as error:
+    print(error.hint)
+"""
+    assert f"`fw setup EXTRA {PRODUCTION}`" in python(server, code)
+
+    author.fw(f"delete SESSION_SECRET --store team --yes {PRODUCTION}")
+    manifest.write_text(manifest.read_text().replace("SESSION_SECRET = {}\n", ""))
+    commit(author)
+    server.shell("git pull -q")
+    assert f"renamed or deleted; run `fw setup {PRODUCTION}`" in server.fw(f"run {PRODUCTION} -- true").err
+    server.fw(f"setup {PRODUCTION}")
+    assert "renamed" not in server.fw(f"run {PRODUCTION} -- true").err
+    server.fw("run --profile eu -- true", status=3)
+
+
 def test_setup_with_a_profile_keeps_a_servers_own_settings(server):
     dotenv = server.directory / ".env"
     dotenv.write_text("DEBUG=false\n")

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, closing, suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError
@@ -122,8 +123,9 @@ def report_team_lines(resolver: Resolver, layout: DotenvLayout, request: Deliver
 def _report_retired(resolver: Resolver, layout: DotenvLayout, request: DeliveryRequest) -> None:
     """Warn of the retired variables that the files of the selected profiles still use."""
     active = [file for file in layout.imported if file.mode in (None, *layout.profiles)]
+    describe = partial(_describe_retired, resolver)
     for name in list_retired(resolver, layout, active):
-        request.warn(VariableWarning(name, _describe_retired))
+        request.warn(VariableWarning(name, describe))
 
     # An old plaintext line affects the program only if another line is built from it.
     active_paths = [file.path for file in active]
@@ -144,5 +146,9 @@ def describe_typed_line(typed: AppLine) -> VariableWarning:
     return state_fact(typed.line.name, f"{fact}; {advice}")
 
 
-def _describe_retired(names: Sequence[str]) -> str:
-    return f"your dotenv files still use {join_first(names)}, which the team has renamed or deleted; run `fw setup`"
+def _describe_retired(resolver: Resolver, names: Sequence[str]) -> str:
+    from factorywager.project.hints import format_project_command
+
+    # Without its profile, the command would turn a server's clone into a developer's checkout.
+    setup = format_project_command(resolver, "setup") if resolver.manifest.has_selected_profile else "fw setup"
+    return f"your dotenv files still use {join_first(names)}, which the team has renamed or deleted; run `{setup}`"
