@@ -133,25 +133,13 @@ def test_push_needs_force_after_another_monorepo_app_overwrote_the_value_on_the_
     assert apps.values == {"API_TOKEN": MAIL}
 
 
-def test_command_of_another_app_needs_force_once(apps):
-    line = "command --profile production --yes {} -- deploy {{name}}"
-    _push_from(apps, "api", line.format(""))
-    _push_from(apps, "web", line.format(""), status=22)
-    assert apps.values == {"API_TOKEN": LIVE}
-    _push_from(apps, "web", line.format("--force"))
+@pytest.mark.parametrize("profile", ["production", "default"])
+def test_command_of_another_app_needs_no_force_because_each_folder_may_have_its_own_link(apps, profile):
+    _push_from(apps, "api", "command --profile production --yes -- deploy {name}")
+    apps.directory = apps.root / "web"
+    apps.fw("set API_TOKEN", stdin=MAIL)
+    _push_from(apps, "web", f"command --profile {profile} --yes -- deploy {{name}}")
     assert apps.values == {"API_TOKEN": MAIL}
-
-    apps.fw("set API_TOKEN --profile production", stdin=NEW)
-    _push_from(apps, "web", line.format(""))
-    assert apps.values == {"API_TOKEN": NEW}
-
-
-@pytest.mark.posix("tee")
-def test_command_with_a_path_of_each_app_needs_no_force(apps):
-    for app, value in (("api", LIVE), ("web", MAIL)):
-        (apps.root / app / "host").mkdir()
-        _push_from(apps, app, "command --profile production --yes -- tee host/{name}")
-        assert (apps.root / app / "host/API_TOKEN").read_text() == value
 
 
 def test_forget_in_one_app_keeps_the_other_apps_targets(apps):

@@ -59,7 +59,7 @@ def plan(shop, line="--prune --force"):
         ({".env.example": "HOST=live\n"}, "missing"),
         ({".env.example": "HOST=other\n"}, "add"),
         ({".env.example": FILES[".env"]}, "add"),
-        ({".env.example": "", ".env.production": ""}, "inherited"),
+        ({".env.example": "", ".env.production": ""}, "add"),
         ({".env": None, ".env.production": f"HOST=live\n{LINE}"}, "add"),
         ({".env": None, ".env.production": "URL=${KEY}@${HOST:-local}\n"}, "missing"),
     ],
@@ -256,7 +256,25 @@ def test_url_set_manually_on_the_host_is_overwritten_only_with_force(shop):
     shop.push(status=22)
 
 
+@pytest.mark.parametrize(
+    ("lines", "production", "action"),
+    [
+        (f"HOST=localhost\n{LINE}", "", "inherited"),
+        ("URL=${KEY}@127.0.0.1:5432\n", "", "inherited"),
+        ("URL=${KEY}@${HOST:-localhost}\n", "", "inherited"),
+        ("URL=${KEY}@${HOST:-localhost}\n", "HOST=live\n", "add"),
+        ("HOST=localhost\nNAME=shop\nURL=${KEY}@${HOST}/${NAME}\n", "HOST=live\n", "add"),
+        (f"HOST=live\n{LINE}", "HOST=localhost\n", "add"),
+    ],
+)
+def test_first_push_skips_an_untracked_line_only_if_it_names_this_computer(shop, lines, production, action):
+    write_files({".env": lines, ".env.production": production})
+    assert plan(shop) == action
+    shop.push("--only URL")
+    assert "URL" in shop.host
+
+
 def test_a_rotation_s_choice_of_names_does_not_send_an_untracked_line(shop, monkeypatch):
-    write_files({".env.production": ""})
+    write_files({".env": f"HOST=localhost\n{LINE}", ".env.production": ""})
     monkeypatch.setattr(push_command, "PushRequest", partial(PushRequest, is_rotation=True))
     assert plan(shop, "--only URL") == "inherited"

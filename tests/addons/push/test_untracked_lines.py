@@ -25,9 +25,8 @@ def unwrap(output):
 
 
 def push_all(project):
-    project.fw(f"push {VERCEL}", status=22)
-    assert "DATABASE_URL" not in project.values
-    assert "warning" not in project.fw(f"push {VERCEL} --only DATABASE_URL").err
+    assert "DATABASE_URL is built from your DB_HOST in .env" in project.fw(f"push {VERCEL}").unwrapped
+    assert "DATABASE_URL" in project.values
 
 
 def test_a_url_built_from_an_untracked_line_is_reported_and_not_pushed(imported):

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import re
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError
 from factorywager.model.paths import format_path
@@ -12,7 +11,14 @@ from factorywager.project.hints import format_project_command
 from factorywager.project.profile_inheritance import excludes_development
 from factorywager.system.git import is_tracked
 
-from .variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line, is_secret
+from .variable_inputs import (
+    collect_inputs,
+    find_deciding_file,
+    has_sample_line,
+    is_built_by_line,
+    is_secret,
+    names_this_computer,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -20,8 +26,6 @@ if TYPE_CHECKING:
     from factorywager.flow import Deadline, Flow
     from factorywager.project.dotenv.layout import DotenvFile
     from factorywager.project.resolver import Resolver
-
-_THIS_COMPUTER: Final = r"(?i)(?<![\w.-])(?:localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[::1\])(?![\w.-])"
 
 
 class UntrackedLines:
@@ -82,5 +86,5 @@ class UntrackedLines:
     def _is_developments(self, name: str, file: DotenvFile) -> bool:
         """Profiles usually share a line that only puts the parts together, unless it names this computer."""
         if is_built_by_line(self._resolver, name):
-            return re.search(_THIS_COMPUTER, file.lines[name].text) is not None
+            return names_this_computer(self._resolver, name)
         return not file.lines[name].is_empty

@@ -6,8 +6,9 @@ parts of a stored template are unknown.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from factorywager.formats.classification import find_suspicion
 from factorywager.model import Secret
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.resolver import Resolver
+
+_THIS_COMPUTER: Final = r"(?i)(?<![\w.])(?<!\w-)(?:localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[::1\])(?![\w.-])"
 
 
 def find_deciding_file(resolver: Resolver, name: str) -> DotenvFile | None:
@@ -45,7 +48,20 @@ def is_built_by_line(resolver: Resolver, name: str) -> bool:
     if find_deciding_file(resolver, name) is None:
         return False
     parts = [part for part in _list_parts(resolver, name) if part != name]
-    return any(part in resolver.manifest.declarations or part in resolver.dotenv.settings for part in parts)
+    return any(_is_known(resolver, part) for part in parts)
+
+
+def names_this_computer(resolver: Resolver, name: str) -> bool:
+    """Whether a variable's own line has a host such as ``localhost``, other than as a default that is not used."""
+    file = find_deciding_file(resolver, name)
+    if file is None:
+        return False
+
+    def drop_unused(default: re.Match[str]) -> str:
+        return "" if default[1] != name and _is_known(resolver, default[1]) else default[0]
+
+    text = re.sub(r"\$\{(\w+):?-[^${}]*\}", drop_unused, file.lines[name].text)
+    return re.search(_THIS_COMPUTER, text) is not None
 
 
 def has_sample_line(resolver: Resolver, name: str) -> bool:
@@ -149,6 +165,10 @@ def _build_outcome(
     if undefined:
         return ValueOutcome(declaration, ValueStatus.MISSING_REQUIRED)
     return ValueOutcome(declaration, ValueStatus.RESOLVED)  # loaders differ on the line
+
+
+def _is_known(resolver: Resolver, name: str) -> bool:
+    return name in resolver.manifest.declarations or name in resolver.dotenv.settings
 
 
 def _find_deciding_layout(resolver: Resolver, name: str) -> DotenvLayout | None:
