@@ -52,7 +52,8 @@ def earlier(shop: ImportProject) -> ImportProject:
         *((path, "prod") for path in (".env.prod.db", ".env.db.prod", "prod.db.env", "prod.env", ".env-prod")),
         *((path, "prod") for path in (".env.prod.db.local", ".env.local.prod", ".env.prod.bak", "deploy/prod/.env")),
         *((path, "production") for path in (".envs/.production/.postgres", ".dev.vars.production", ".env.Production")),
-        (".env.dev.db", "dev"),
+        *((path, None) for path in (".env.dev.db", ".env.docker.dev", ".env.local.development")),
+        (".env.test.db", "test"),
         (".env.eu.db", "eu"),
         (".env.stage.db", "staging"),
         *((path, UNCLEAR) for path in (".env.us.db", ".env.prod.staging", "prod-db.env", "non-prod.env")),
@@ -63,6 +64,11 @@ def earlier(shop: ImportProject) -> ImportProject:
 )
 def test_a_path_suggests_its_profile(path: str, profile: str | None) -> None:
     assert suggest_profile(path, {"eu", "staging"}) == profile
+
+
+def test_a_second_development_file_goes_with_the_first() -> None:
+    assert suggest_profile(".env.dev.db", {"dev"}) == "dev"
+    assert suggest_profile(".env.docker.dev", {"development"}) is None
 
 
 def test_a_second_production_file_belongs_to_production_until_the_undo(shop: ImportProject) -> None:

@@ -16,7 +16,8 @@ UNCLEAR: Final = ""  # the name has, or may have, a profile, but does not show w
 _SPELLINGS: Final = (("production", "prod"), ("staging", "stage"), ("development", "dev"), ("test", "testing"))
 _DEPLOYMENTS: Final = frozenset({"production", "prod", "staging", "stage", "preview", "preprod", "uat", "qa"})
 _DEPLOYMENT_FOLDERS: Final = frozenset({"production", "prod", "staging"})  # preview/ or qa/ may be part of the app
-_OWN_COMPUTER: Final = frozenset({"development", "dev", "test", "testing"})
+_DEVELOPMENT: Final = frozenset({"development", "dev"})
+_OWN_COMPUTER: Final = _DEVELOPMENT | {"test", "testing"}
 _PREFIX: Final = r"\A(?:\.env[.-]|\.dev\.vars\.)"
 
 
@@ -34,12 +35,14 @@ def suggest_profile(path: str, known: Collection[str]) -> str | None:
     parts = [part for part in re.sub(_PREFIX, "", name.removesuffix(LOCAL_SUFFIX)).split(".") if part]
     has_parts = name.startswith(".env.") and len(parts) > 1 and not is_backup_copy(name)
 
-    # dev.env is all that development has, but .env.dev.db goes with .env.dev.
     words = _DEPLOYMENTS | _OWN_COMPUTER if has_parts else _DEPLOYMENTS
     profile_words = words.intersection(parts) or _select_deployment_folders(folders)
     named = {_respell(word, known) for word in profile_words}
-    if has_parts and parts[0] in known and not named:
+    if has_parts and parts[0] in known and named <= {parts[0]}:
         return parts[0]
+    # .env.dev.db goes with .env.dev. Without that, the default profile is development.
+    if named and named <= _DEVELOPMENT:
+        return None
     if named:
         return named.pop() if len(named) == 1 else UNCLEAR
 
