@@ -124,6 +124,15 @@ def test_a_setting_gives_an_export_its_line(shop: ImportProject) -> None:
     assert SECRET not in read(shop, ".env")
 
 
+@pytest.mark.parametrize(("source", "status"), [("image: node", 0), ("build: .", 20)])
+def test_a_tool_s_container_beside_the_app_s_keeps_no_secret_in_the_file(
+    shop: ImportProject, source: str, status: int
+) -> None:
+    services = f"{COMPOSE}    env_file: .env\n  other:\n    {source}\n    volumes: ['.:/app']\n"
+    write(shop, {**DJANGO, ".env": f"{DOTENV}DB_HOST=db\n", "compose.yaml": services})
+    assert "compose.yaml (other)" in shop.fw("import --yes", status=status).unwrapped
+
+
 @pytest.mark.parametrize("service", [COMPOSE, f"{COMPOSE}    profiles: [full]\n"])
 def test_a_container_that_is_not_the_usual_start_only_gets_a_warning(shop: ImportProject, service: str) -> None:
     host = "localhost" if service == COMPOSE else "db"
