@@ -164,3 +164,23 @@ def test_make_migrate_gets_production_s_host_with_its_password(command) -> None:
         assert (done.text, done.err) == (f"{OTHER}@live\n", "")
     assert "warning" not in command.fw("check --profile production").err
     assert command.fw("run -- make -s migrate").text == f"{SECRET}@localhost\n"
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        "ifneq ($(wildcard .env),)\ninclude .env\nelse\ninclude .env.example\nendif",
+        "include .env.example\n-include .env",
+    ],
+)
+def test_a_server_without_dotenv_gets_the_profile_s_values_and_not_the_example_s(shop: Checkout, lines: str) -> None:
+    files = {
+        ".env": "HOST=localhost\nKEY=dev # reference",
+        ".env.production": "HOST=live\nKEY=live-key # comment",
+        ".env.example": "HOST=localhost\nKEY=change-me",
+        "Makefile": f"{lines}\nexport\nshow:\n\t@echo $(HOST) $$KEY",
+    }
+    shop.add(files, "make", toml='others = [".env.example"]')
+    os.remove(".env")
+    assert _run_make(shop, "make show") == "live live-key"
+    assert _run_make(shop, "make show HOST=typed") == "typed live-key"
