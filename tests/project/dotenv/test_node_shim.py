@@ -152,3 +152,10 @@ def test_run_gives_an_npm_script_the_secret_but_exports_no_shim(command: Command
     exported = command.fw("export --secrets --format sh").text
     assert PRELOAD in exported
     assert SHIMS not in exported
+
+
+def test_a_wrapper_that_has_recorded_the_shim_s_path_is_not_started_again(tmp_path: Path) -> None:
+    """nodeenv writes one, with the answer of ``which node``."""
+    text = f'#!/bin/sh\n[ "$SEEN" ] && exit 1\nSEEN=1 exec "{SHIMS}/node" "$@"\n'
+    wrappers = _write_program(tmp_path / "nodeenv/node", text)
+    assert _run_script(tmp_path, f"PATH={wrappers}:$PATH {_SCRIPT}") == _RIGHT
