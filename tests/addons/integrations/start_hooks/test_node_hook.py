@@ -220,6 +220,16 @@ def test_hook_survives_a_script_or_setting_that_overwrites_node_options(user, sc
     assert "NODE_OPTIONS" not in user.fw("check").output
 
 
+def test_hook_survives_a_tool_from_outside_the_checkout_that_overwrites_node_options(user):
+    """A global cross-env is one. It gets no secrets itself, so it has no preload that would restore the option."""
+    tool = """const [name, value] = process.argv[2].split("=");
+    require("child_process").spawn("node", ["app.js"], { stdio: "inherit", env: { ...process.env, [name]: value } });"""
+    (user.home / "set-env.js").write_text(tool)
+    script = 'node "$HOME/set-env.js" NODE_OPTIONS=--no-warnings'
+    write_files(user.directory, {"package.json": format_package("shop", scripts={"dev": script})})
+    assert user.collect("npm run dev") == BOTH
+
+
 @pytest.mark.smoke
 def test_hook_reports_a_missing_secret_once_and_starts_the_program_with_the_others(user):
     user.fw("delete --yes API_TOKEN")
