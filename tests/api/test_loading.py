@@ -38,6 +38,7 @@ def call_from(script, code="factorywager.load()"):
 @pytest.mark.parametrize("override", [False, True])
 def test_load_without_a_manifest_sets_what_python_dotenv_does(tmp_path, override):
     text = "SHOP_HOST=db\nnot a line\nSHOP_URL=${SHOP_HOST}/${SHOP_NAME:-shop}\nSHOP_NOTE='a # b'\nSHOP_BARE\n"
+    text += "SHOP_EMPTY=\nSHOP_LIST=a${SHOP_EMPTY:-unused}\nSHOP_LIST=${SHOP_LIST},b\n"
     (tmp_path / ".env").write_text(text)
     os.environ["SHOP_HOST"] = "mine"
     with patch.dict(os.environ):
@@ -113,7 +114,9 @@ def test_resolve_without_a_manifest_reads_the_file_for_a_variable_that_is_not_se
 
 def test_load_raises_and_sets_nothing_where_it_cannot_deliver_a_file(tmp_path, monkeypatch):
     manifest = '[project]\nname = "shop"\n[dotenv]\nfiles = [".env"]\n[secrets]\n'
-    (tmp_path / "factorywager.toml").write_text(manifest + 'SHOP_CERT = { as = { file = "cert.pem" }, default = "example" }\n')
+    (tmp_path / "factorywager.toml").write_text(
+        manifest + 'SHOP_CERT = { as = { file = "cert.pem" }, default = "example" }\n'
+    )
     monkeypatch.setattr(process_environment, "_HAS_MEMORY_FILES", False)
     with pytest.raises(PlatformError, match="SHOP_CERT"):
         factorywager.load()

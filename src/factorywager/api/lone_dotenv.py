@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from factorywager.model.paths import identify_path
-from factorywager.project.dotenv.delivery.python_syntax import expand_template, has_reference_text, read_templates
+from factorywager.project.dotenv.delivery.python_syntax import expand_template, has_reference_text, list_templates
 from factorywager.project.dotenv.layout import MAX_DOTENV_BYTES
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.location import get_current_directory
@@ -55,9 +55,9 @@ def _is_trusted(path: str) -> bool:
 
 
 def _read_values(text: str, *, override: bool) -> dict[str, str | None]:
-    templates = read_templates(text)
+    templates = list_templates(text)
     stored = [name for name, line in index_lines(text).items() if line.form == "comment"]
-    stored += [name for name, template in templates.items() if has_reference_text(template)]
+    stored += [name for name, template in dict(templates).items() if has_reference_text(template)]
 
     # `None` stands for a secret that nothing has set. An earlier loader may have left an empty text or the reference.
     values: dict[str, str | None] = {}
@@ -65,10 +65,10 @@ def _read_values(text: str, *, override: bool) -> dict[str, str | None]:
         value = os.environ.get(name)
         values[name] = value if value and not has_reference_text(value) else None
 
-    def look_up(name: str) -> str | None:
-        return values[name] if name in values else os.environ.get(name, "")
+    def look_up(name: str, default: str) -> str | None:
+        return values[name] if name in values else os.environ.get(name, default)
 
-    for name, template in templates.items():
+    for name, template in templates:
         if name in os.environ and name not in stored and not override:
             values[name] = os.environ[name]
         elif name not in stored:

@@ -108,13 +108,13 @@ class LibraryLines:
         declared = self._resolver.manifest.declarations
         begun: set[str] = set()
 
-        def look_up(name: str) -> str | None:
+        def look_up(name: str, default: str = "") -> str | None:
             if name in values:
                 return values[name]
             # In `PATH=${PATH}:bin`, the part is the earlier value.
             if name not in lines or name in begun:
                 is_placeholder = name in declared and self._resolver.is_inherited(name)  # under `fw agent run`
-                return os.environ.get(name) if is_placeholder else others.get(name, "")
+                return os.environ.get(name) if is_placeholder else others.get(name, default)
             begun.add(name)
             values[name] = expand_template(lines[name].template or "", look_up)
             return values[name]

@@ -51,7 +51,7 @@ def _list_equal_names(file: DotenvFile) -> list[str]:
     return [
         name
         for name, template in read_templates(file.text).items()
-        if os.environ.get(name) == expand_template(template, lambda part: os.environ.get(part, ""))
+        if os.environ.get(name) == expand_template(template, os.environ.get)
     ]
 
 

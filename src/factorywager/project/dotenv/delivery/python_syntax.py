@@ -14,18 +14,25 @@ _REFERENCE: Final = r"\$\{(?:TURBO_)?FW_\w+_[0-9A-F]{8}\}"
 
 
 def read_templates(text: str) -> dict[str, str]:
-    """Return each variable's value with its ``${NAME}`` still in it. Invalid lines are skipped."""
+    """Return each variable's last value with its ``${NAME}`` still in it."""
+    return dict(list_templates(text))
+
+
+def list_templates(text: str) -> list[tuple[str, str]]:
+    """Return the name and the unexpanded value of each line, in order. Invalid lines are skipped."""
     from dotenv.parser import parse_stream
 
     bindings = parse_stream(io.StringIO(text, newline=None))
-    return {line.key: line.value for line in bindings if line.key and line.value is not None and "\0" not in line.value}
+    return [
+        (line.key, line.value) for line in bindings if line.key and line.value is not None and "\0" not in line.value
+    ]
 
 
-def expand_template(template: str, look_up: Callable[[str], str | None]) -> str | None:
+def expand_template(template: str, look_up: Callable[[str, str], str | None]) -> str | None:
     """Return a value with its parts filled in, or ``None`` if one of them is a secret that is missing.
 
     Args:
-        look_up: returns a part's value, an empty text if it is unset, and ``None`` for such a secret.
+        look_up: returns a part's value, the given default if it is unset, and ``None`` for such a secret.
     """
     from dotenv.variables import Variable, parse_variables
 
@@ -34,10 +41,10 @@ def expand_template(template: str, look_up: Callable[[str], str | None]) -> str 
         if not isinstance(atom, Variable):
             texts.append(atom.resolve({}))
             continue
-        value = look_up(atom.name)
+        value = look_up(atom.name, atom.default or "")
         if value is None:
             return None
-        texts.append(value or atom.default or "")
+        texts.append(value)
     return "".join(texts)
 
 
