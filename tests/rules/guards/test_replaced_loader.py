@@ -25,6 +25,7 @@ NAMES = ("DB_PASSWORD", "DB_HOST", "DB_URL", "SHOP_EXTRA")
 BASE = "DB_PASSWORD=Dv41kPz8LmQ2x\nDB_HOST=shared\nDB_URL=db://app:${DB_PASSWORD}@${DB_HOST}\n"
 SETTINGS = "DB_HOST=localhost\nSHOP_EXTRA=on-${DB_HOST}\n"
 OTHER = "DB_PASSWORD=Ts52qRb9XcW7y\n" + SETTINGS
+VITE = {"package.json": '{"devDependencies": {"vite": "6"}}', ".env.development": SETTINGS}
 
 LOCAL_FIRST = "from dotenv import load_dotenv\nload_dotenv('.env.local')\nload_dotenv('.env')\n"
 LOCAL_LAST = "from dotenv import load_dotenv\nload_dotenv('.env')\nload_dotenv('.env.local', override=True)\n"
@@ -140,6 +141,9 @@ def check_library(expected, **options):
             id="local-over-development",
         ),
         pytest.param(BY_MODE, {".env": BASE, ".env.eu": OTHER}, ".env .env.eu", {"APP_ENV": "eu"}, id="mode"),
+        pytest.param(BY_MODE, {".env": BASE, ".env.eu": OTHER}, ".env", {"APP_ENV": "eu"}, id="mode-not-imported"),
+        pytest.param(ONLY_BASE, {".env": BASE, **VITE}, ".env", {"FLASK_ENV": "development"}, id="front-ends-mode"),
+        pytest.param(BY_MODE, {".env": BASE, **VITE}, ".env", {"APP_ENV": "development"}, id="shared-mode"),
     ],
 )
 def test_library_gives_the_values_of_the_replaced_loader(ada, code, files, imported, options):

@@ -7,17 +7,21 @@ import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from factorywager.project.dotenv.usage.mode_files import is_spelled_out, list_sources
+from factorywager.project.dotenv.usage.mode_files import is_mentioned, is_spelled_out, list_sources
+from factorywager.project.dotenv.usage.modes import TEST, normalize_modes
 from factorywager.project.dotenv.usage.source_files import read_source, remove_comments
 
 if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.manifest.compiled import DotenvTable
 
 _SUFFIXES: Final = ("local", "secret", "secrets")  # no mode chooses these files
 _LOADER: Final = r"dotenv|env_file|read_env|RepositoryEnv|starlette\.config"
 
 
-def list_python_files(table: DotenvTable, old_table: DotenvTable, top: str, evidence: Iterable[str]) -> list[str]:
+def list_python_files(
+    layout: DotenvLayout, table: DotenvTable, old_table: DotenvTable, top: str, evidence: Iterable[str]
+) -> list[str]:
     """Return the paths for the table's ``others``, also of files that only a teammate may have.
 
     Args:
@@ -34,5 +38,18 @@ def list_python_files(table: DotenvTable, old_table: DotenvTable, top: str, evid
             if suffix == "local" and path in table.files:
                 continue
             if path in old_table.others or is_spelled_out(suffix, code):
+                paths.append(path)
+
+        # The files of modes that were not imported. One for tests is read without a record.
+        for file in layout.files:
+            path = f"{folder}/{os.path.basename(file.path)}" if folder else os.path.basename(file.path)
+            if (
+                file.mode is None
+                or file.mode in _SUFFIXES
+                or path in table.files
+                or layout.resolve_path(path) != file.path
+            ):
+                continue
+            if TEST not in normalize_modes([file.mode]) and (path in old_table.others or is_mentioned(file.mode, code)):
                 paths.append(path)
     return paths

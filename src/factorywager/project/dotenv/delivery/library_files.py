@@ -46,6 +46,22 @@ def list_weaker_files(layout: DotenvLayout) -> list[DotenvFile]:
     return [file] if file is not None and not file.is_local and layout.may_read_values(file) else []
 
 
+def is_loaded_by_python(layout: DotenvLayout, file: DotenvFile, router: VariableRouter) -> bool:
+    """Whether this program reads a file. Beside a Python loader, one such as Vite's says nothing about that."""
+    if not router.is_loaded(layout, file):
+        return False
+    if file.mode is None or is_for(file, TEST) or file in layout.imported or file in layout.selected:
+        return True
+    if not (_has_python_loader(layout) and any(loader.modes for loader in layout.loaders)):
+        return True
+    name = os.path.basename(file.path)
+    return layout.is_listed(file) or router.is_named_by_caller(name) or layout.is_named_in_code(file)
+
+
+def _has_python_loader(layout: DotenvLayout) -> bool:
+    return any(loader.runtime == PYTHON for loader in layout.loaders)
+
+
 def _list_mode_files(layout: DotenvLayout, router: VariableRouter) -> list[DotenvFile]:
     folders = {os.path.dirname(layout.resolve_path(path)) for path in layout.table.files}
     candidates = [
@@ -56,7 +72,7 @@ def _list_mode_files(layout: DotenvLayout, router: VariableRouter) -> list[Doten
     if not candidates:
         return []
 
-    files = [file for file in candidates if router.is_loaded(layout, file) and _is_in_mode(file, router)]
+    files = [file for file in candidates if _is_in_mode(file, router) and is_loaded_by_python(layout, file, router)]
     is_local_start = not layout.selected and router.modes <= _LOCAL_MODES
     if is_local_start and _has_only_mode_files(layout) and not any(file in layout.imported for file in files):
         files += [file for file in candidates if is_for(file, _DEVELOPMENT) and file not in files]
@@ -77,7 +93,7 @@ def _find_local_file(layout: DotenvLayout) -> DotenvFile | None:
         return None
 
     # Beside a Python loader, one such as Vite's says nothing about the Python program.
-    if any(loader.runtime == PYTHON for loader in layout.loaders):
+    if _has_python_loader(layout):
         return file if layout.is_listed(file) else None
     return file if not layout.loaders or file in layout.list_loaded_files() else None
 
