@@ -8,7 +8,7 @@ import pytest
 
 from factorywager import Secrets
 from factorywager.errors import AmbiguousError
-from harness.servers.gnome_keyring import GnomeKeyring
+from harness.servers.gnome_keyring import PASSWORD, GnomeKeyring
 from harness.servers.keepassxc import KeePassXC
 from harness.servers.kwallet import KWallet
 from harness.servers.raw_service import LOGIN, bun_attributes
@@ -129,6 +129,27 @@ def test_set_uses_the_default_collection_if_the_entry_is_locked_elsewhere(keyrin
 
     secrets.set(SERVICE, "token", "new")
     assert secrets.get(SERVICE, "token") == "new"
+
+
+def test_set_opens_no_dialog_for_an_entry_that_is_only_in_a_locked_collection(keyring, interactive, prompter):
+    collections = TwoCollections(keyring.start())
+    collections.put("token", b"old", collections.second)
+    keyring.lock(collections.second)
+    prompter("dismiss")
+
+    interactive.set(SERVICE, "token", "new")
+    assert interactive.get(SERVICE, "token") == "new"
+
+
+def test_set_unlocks_the_default_collection_and_replaces_the_copy_in_another(keyring, interactive, prompter):
+    collections = TwoCollections(keyring.start())
+    collections.put("token", b"old", LOGIN)
+    collections.put("token", b"old", collections.second)
+    keyring.lock(LOGIN)
+    prompter(f"password:{PASSWORD}")
+
+    interactive.set(SERVICE, "token", "new")
+    assert collections.read_items("token") == {LOGIN: b"new", collections.second: b"new"}
 
 
 def test_set_changes_no_other_collection_if_a_read_was_ambiguous(keyring, secrets):
