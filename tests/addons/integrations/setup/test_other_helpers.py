@@ -130,8 +130,8 @@ def test_a_password_in_a_helper_is_neither_shown_nor_copied(place: Place, sectio
 
 def test_integrate_reports_git_credential_store_as_disabled_if_logins_remain_in_its_file(place: Place) -> None:
     place.write("system", "[credential]\n\thelper = store\n")
-    Path(place.helpers.env["HOME"], ".git-credentials").write_text("smtp://alice:made-up@example.com%3a587\n")
-    assert _fill(place, "smtp://example.com:587") == "made-up"
+    Path(place.helpers.env["HOME"], ".git-credentials").write_text("cert://:made-up@/a.p12\n")
+    assert _fill(place, "cert:///a.p12") == "made-up"
     assert "git no longer uses store" in place.fw("integrate git").output
 
 

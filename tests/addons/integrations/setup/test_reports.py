@@ -155,7 +155,7 @@ def test_kubectl_setup_names_a_user_that_it_skips(place: Place, text: str | byte
             [json.dumps({"auths": dict.fromkeys(("a.test", "b.test"), _DOCKER_LOGIN), "credHelpers": {"b.test": "x"}})],
             "the credentials for b.test stay in plaintext",
         ),
-        ("git", [_STORE_HELPER, "\nsmtp://ada:made-up@a.test\n"], ":2: this login stays in plaintext"),
+        ("git", [_STORE_HELPER, "\ncert://:made-up@/a.p12\n"], ":2: this login stays in plaintext"),
         ("npm", [None, "; mine\n_authToken=made-up\n"], ":2: this credential stays in plaintext"),
     ],
 )

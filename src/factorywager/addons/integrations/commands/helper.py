@@ -48,8 +48,28 @@ def run(session: Session, options: Options) -> Result[None]:
     if hasattr(tool, "GREETING"):
         reply = _greet_and_reply(session, options, cast("GreetingTool", tool))
     else:
-        reply = _reply(session, options, tool, _read_input(session) if tool.reads(options.words) else b"")
+        data = _read_input(session) if tool.reads(options.words) else b""
+        reply = _reply(session, options, tool, data)
+        # If the store did not take the login, git's own file may get its only copy.
+        if options.tool == "git" and reply.status == 0:
+            _erase_git_plaintext(session, options, data)
     return Result(value=Secret(reply.data), newline=False, status=reply.status)
+
+
+def _erase_git_plaintext(session: Session, options: Options, data: bytes) -> None:
+    """Keep the login that git has just used out of the file of a `git credential-store` that it calls next."""
+    from factorywager.addons.integrations.helpers.git import find_approved_login
+
+    login = find_approved_login(options.words, data)
+    if login is None or has_broker_address():  # behind the broker, git has only a placeholder
+        return
+    from factorywager.addons.integrations.helpers.git_plaintext import erase_plaintext, may_save_plaintext
+
+    if may_save_plaintext(os.environ):
+        warnings = session.run(erase_plaintext(login, os.environ))
+        session.output.quiet = False
+        for warning in warnings:
+            session.output.warning(warning)
 
 
 def _greet_and_reply(session: Session, options: Options, tool: GreetingTool) -> ToolReply:

@@ -22,7 +22,7 @@ from factorywager.model.credential_request import (
 from factorywager.model.named_tuple import NamedTuple
 
 # The name beside a token for any user: GitHub, GitLab and Azure take every name, and gh gives this one.
-_TOKEN_USER: Final = "x-access-token"  # noqa: S105
+TOKEN_USER: Final = "x-access-token"  # noqa: S105
 
 # Capabilities, from git 2.46 on.  With the second one git returns to a helper what it has answered for itself.
 _BEARERS: Final = "authtype"
@@ -116,6 +116,17 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         if action == "store"
         else _build_erase_request(places, user, attributes)
     )
+
+
+def find_approved_login(words: Sequence[str], data: bytes) -> Mapping[str, str] | None:
+    """The attributes of a `store` request whose password the store keeps; ``None`` for any other request."""
+    if not words or words[-1] != "store":
+        return None
+    attributes = _parse_attributes(data)
+    user, password = attributes.get("username"), attributes.get("password")
+    if user is None or password is None or attributes.get("ephemeral") == "1":
+        return None
+    return attributes if normalize_account(user, password)[1] else None
 
 
 def _parse_attributes(data: bytes) -> dict[str, str]:
@@ -218,7 +229,7 @@ def answer(question: CredentialRequest, credential: FoundCredential | None) -> T
         lines += [("capability[]", _BEARERS.encode()), ("authtype", attributes["authtype"]), ("credential", password)]
     else:
         if question.user is None:
-            lines.append(("username", (credential.user or _TOKEN_USER).encode()))
+            lines.append(("username", (credential.user or TOKEN_USER).encode()))
         lines.append(("password", password))
     lines += [(name, attributes[name]) for name in _ATTRIBUTES[1:] if name in attributes]
 

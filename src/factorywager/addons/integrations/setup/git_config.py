@@ -66,9 +66,7 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
     except PlatformError:
         return None
 
-    here = {name: text for name, text in environment.items() if name != "GIT_CONFIG"}  # only `git config` reads it
-    if is_behind_broker():  # its read-only helper is not one of the user's settings
-        here.pop("GIT_CONFIG_PARAMETERS", None)
+    here = _select_variables(environment)
     outside = {name: text for name, text in here.items() if name not in _COMMAND_LINE_VARIABLES}
     outside["GIT_DIR"] = os.devnull
     general = yield from _list_settings(git, outside)
@@ -85,6 +83,19 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
 
     local = yield from _list_settings(git, here)
     return GitConfig(*([*map(_resolve_origin, settings)] for settings in (general, conditional, local)))
+
+
+def list_settings_here(git: str, environment: Mapping[str, str]) -> Flow[list[GitSetting]]:
+    """Ask git only for the settings of the current directory, each with its file's absolute path."""
+    settings = yield from _list_settings(git, _select_variables(environment))
+    return [setting._replace(origin=setting.origin and identify_path(setting.origin)) for setting in settings]
+
+
+def _select_variables(environment: Mapping[str, str]) -> dict[str, str]:
+    variables = {name: text for name, text in environment.items() if name != "GIT_CONFIG"}  # only `git config` reads it
+    if is_behind_broker():  # its read-only helper is not one of the user's settings
+        variables.pop("GIT_CONFIG_PARAMETERS", None)
+    return variables
 
 
 def _list_settings(git: str, environment: Mapping[str, str], *options: str) -> Flow[list[GitSetting]]:

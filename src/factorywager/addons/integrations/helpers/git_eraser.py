@@ -1,0 +1,62 @@
+"""The process that erases a login from `git credential-store`, which writes it only after our helper has exited.
+
+`git_plaintext` runs this file as a script, without our package: its arguments are git and the helper's setting, and its
+standard input is the login. Only git reads and writes the helper's file.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import time
+
+_GIVE_UP = 60.0  # seconds; a helper between ours and that one may be slow
+_LINGER = 2.0  # seconds; the login may have been a parallel fetch's, and git waits one second for the file's lock
+_MIN_PAUSE = 0.002  # seconds
+_TIMEOUT = 30.0  # seconds for git
+_NO_PROMPT = {"GIT_TERMINAL_PROMPT": "0", "GIT_ASKPASS": ""}
+
+
+def has_login(git: str, helper: str, login: bytes) -> bool:
+    """Whether a helper answers with this login, whose last line is the password."""
+    request, _, password = login.partition(b"\npassword=")
+    return b"\npassword=" + password in _run_git(git, helper, "fill", request + b"\n")
+
+
+def erase_when_written(git: str, helper: str, login: bytes) -> None:
+    """Erase the login whenever it appears, until git has had the time to write it."""
+    start = time.monotonic()
+    end = start + _GIVE_UP
+    while True:
+        now = time.monotonic()
+        if has_login(git, helper, login):
+            _run_git(git, helper, "reject", login)
+            end = min(end, time.monotonic() + _LINGER)
+        if now >= end:
+            return
+        # Git nearly always writes at once, so the pauses start short, and grow.
+        time.sleep(min(max(_MIN_PAUSE, (now - start) / 2), end - now))
+
+
+def _run_git(git: str, helper: str, action: str, request: bytes) -> bytes:
+    argv = [git, "-c", "credential.helper=", "-c", f"credential.helper={helper}", "credential", action]
+    try:
+        done = subprocess.run(  # noqa: S603
+            argv,
+            input=request,
+            capture_output=True,
+            env=os.environ | _NO_PROMPT,
+            timeout=_TIMEOUT,
+            check=False,
+            creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
+        )
+    except (OSError, subprocess.TimeoutExpired):
+        return b""
+    return done.stdout
+
+
+if __name__ == "__main__":
+    request = sys.stdin.buffer.read()
+    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # our helper waits until this is closed
+    erase_when_written(sys.argv[1], sys.argv[2], request)
