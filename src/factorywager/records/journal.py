@@ -41,7 +41,7 @@ class Journal(NamedTuple, Generic[Item]):
     """The record of one run, such as an import or a rotation.
 
     Attributes:
-        identity: a unique ID; IDs sort by start time.
+        identity: a unique ID; IDs sort in the order in which the runs began, whatever the clock said.
         begun: the start time, in seconds since 1970.
         undo_until: when the run's undo data may be deleted, in seconds since 1970.
         items: what the run changes, as its `JournalKind` defines them: files, rotated logins.
@@ -57,6 +57,11 @@ class Journal(NamedTuple, Generic[Item]):
     def is_unfinished(self) -> bool:
         """Whether the run is still in progress, or was interrupted."""
         return self.stage is not Stage.DONE
+
+    @property
+    def dated_identity(self) -> str:
+        """A unique ID that begins with the clock's time at the start, in nanoseconds since 1970."""
+        return "-".join(self.identity.split("-")[-2:])
 
 
 class Codec(NamedTuple, Generic[Item]):
@@ -88,14 +93,18 @@ class Codec(NamedTuple, Generic[Item]):
         return self.decode(document)
 
 
-def create_journal(items: Sequence[Item], begun: int, seconds: int) -> Journal[Item]:
+def create_journal(items: Sequence[Item], begun: int, seconds: int, latest: str) -> Journal[Item]:
     """Create the journal of a new run.
 
     Args:
         begun: the start time, in seconds since 1970.
         seconds: how long the run can be undone.
+        latest: the highest ID so far; empty if there is none.
     """
     identity = f"{time.time_ns():020d}-{os.urandom(4).hex()}"
+    # The clock has been set back, or has not moved.
+    if (position := latest.partition("-")[0]).isdecimal() and identity <= latest:
+        identity = f"{int(position) + 1:020d}-{identity}"
     return Journal(identity, begun, begun + seconds, Stage.ACTING, tuple(items))
 
 

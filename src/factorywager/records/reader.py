@@ -179,6 +179,14 @@ class JournalReader(Generic[Item]):
         )
         return [*names, JOURNAL_PREFIX + identity]
 
+    def find_latest_identity(self) -> Flow[str]:
+        """Return the ID of the latest run; empty if there is none. The caller must hold the writer's lock."""
+        no_names: Sequence[str] = ()
+        names = yield from self.vault.access.read(
+            lambda entries: entries.list_names(JOURNAL_SERVICE, JOURNAL_PREFIX), self.terms(), no_names
+        )
+        return max(names, default="").removeprefix(JOURNAL_PREFIX)
+
     def read_journals(self, names: Iterable[str]) -> Flow[list[Journal[Item]]]:
         """The journals among these records, the earliest first."""
         names = [name for name in names if name.startswith(JOURNAL_PREFIX) or _is_journal_part(name)]

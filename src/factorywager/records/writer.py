@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Final, Generic
 
 from factorywager.flow import Flow
@@ -75,7 +76,7 @@ class JournalWriter(Generic[Item]):
                 entries. A stored form must be given with its own entry.
         """
         yield from self.ensure_vault()
-        journal = create_journal(items, now, UNDO_SECONDS)
+        journal = create_journal(items, now, UNDO_SECONDS, (yield from self.reader.find_latest_identity()))
         if protected:
             saved = {**saved, PROTECTED_NAME: Secret(json.dumps(protected))}
             for name, ref in protected.items():
@@ -148,13 +149,18 @@ class JournalWriter(Generic[Item]):
 
         Args:
             now: seconds since 1970.
-            journals: all of them, if the caller has read them already.
+            journals: all of them, the earliest first, if the caller has read them already.
         """
         if journals is None:
             journals = yield from self.journals()
-        if journals and now - max(journal.begun for journal in journals) > _MAX_IDLE_SECONDS:
+        # A date in the future says nothing about the time that has passed.
+        dated = [journal for journal in journals if journal.begun <= now]
+        if dated and now - max(journal.begun for journal in dated) > _MAX_IDLE_SECONDS:
             return journals
-        expired = [journal for journal in journals if not journal.is_unfinished and journal.undo_until <= now]
+
+        # A run that a slow clock has dated is no older than the runs before it.
+        old = takewhile(lambda journal: journal.undo_until <= now, dated)
+        expired = [journal for journal in old if not journal.is_unfinished]
         yield from self.drop(*expired)
         return [journal for journal in journals if journal not in expired]
 

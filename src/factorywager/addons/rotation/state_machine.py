@@ -161,7 +161,7 @@ class RotationMachine:
         is_asked = facts.mints and not facts.by_hand and not facts.at_once
         if new is None and is_asked:  # the target may have made it, and its answer was lost
             with suppress(ConflictError, AccessDeniedError):
-                new = yield from self._driver.mint(old, self.journal.identity)
+                new = yield from self._driver.mint(old, self.journal.dated_identity)
 
         if rotated.touched and new is not None and not rotated.refused:
             # Raises if an entry was edited since an earlier attempt: the target must go on accepting its password.
@@ -262,7 +262,7 @@ class RotationMachine:
         # a target that keeps the value may have replaced it once more
         if new is None or (self._driver.facts.at_once and not self.rotated.published):
             try:
-                new = yield from self._driver.mint(old, self.journal.identity)
+                new = yield from self._driver.mint(old, self.journal.dated_identity)
             except (Exception, KeyboardInterrupt) as error:
                 # nothing was made if the target refused, if the entry has no place, and if no person has given a value
                 rejection_types = (ConflictError, AccessDeniedError, ArgumentValueError)
