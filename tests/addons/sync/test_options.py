@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -29,6 +31,13 @@ def test_newer_option_resolves_only_the_listed_conflicts(machine: Machine, other
     machine.apply(SyncConsent(newer=["ours", "theirs"]))
     assert machine.entries() == {"ours": "new", "theirs": "new", "left": "old"}
     assert machine.actions() == {"left": "conflict"}
+
+
+def test_newer_option_does_not_prefer_a_value_that_is_dated_in_the_future(machine: Machine, other: VaultStore) -> None:
+    with patch("time.time_ns", return_value=time.time_ns() + 7200 * 10**9):
+        fill(other, {"a": "earlier"})
+    fill(machine.store, {"a": "later"})
+    assert "dated in the future" in machine.actions(SyncConsent(newer=["a"]))["a"]
 
 
 def test_newer_option_cannot_resolve_a_conflict_with_a_deletion(machine: Machine, other: VaultStore) -> None:

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
 from factorywager.errors import ArgumentValueError
+from factorywager.model.clock import find_latest_plausible_date
 from factorywager.model.plurals import format_count
 from factorywager.model.suggestions import suggest_name
 
@@ -148,6 +149,8 @@ def resolve_conflict(
         ours, theirs = here.get(change.name), there.get(change.name)
         if ours is None or theirs is None or ours == theirs:
             return change._replace(held="cannot tell which side is newer; use --here or --there")
+        if max(ours, theirs) > find_latest_plausible_date():
+            return change._replace(held="one side is dated in the future; use --here or --there")
         return change._replace(action=SyncAction.PUSH if ours > theirs else SyncAction.PULL)
     if change.name in consent.here:
         return change._replace(action=SyncAction.PUSH if change.here.fingerprint else SyncAction.DELETE_THERE)
