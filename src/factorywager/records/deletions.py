@@ -6,6 +6,7 @@ It also records which ones only went back into their files, so that a sync does 
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
@@ -35,7 +36,7 @@ def record_deletions(entries: Iterable[tuple[str, Ref]]) -> None:
             make_private_directory(directory)
             for store, ref in entries:
                 try_remove(path := os.path.join(directory, hash_name(store, ref)))
-                create_private(path, b"")
+                create_private(path, os.urandom(8).hex().encode())
 
 
 def record_released(store: str, refs: Iterable[Ref]) -> None:
@@ -67,9 +68,22 @@ def _locate_released(store: str, ref: Ref) -> str:
     return records_directory(_RELEASED, hash_name(store, ref))
 
 
-def was_deleted(name_hash: str, since: float) -> bool:
-    """Whether a command has deleted an entry at or after a time, in seconds since the epoch."""
+def read_deletion(name_hash: str) -> str | None:
+    """Return the random ID of an entry's latest deletion, empty if 1.x recorded it; ``None`` if it has none."""
     try:
-        return os.path.getmtime(os.path.join(records_directory(RECORDS_DIRECTORY, "deleted"), name_hash)) >= since
+        with open(_locate_deletion(name_hash), encoding="ascii") as file:
+            return file.read()
+    except (StoreError, OSError, ValueError):
+        return None
+
+
+def was_deleted(name_hash: str, since: float) -> bool:
+    """Whether an entry's latest deletion is dated between a time, in seconds since the epoch, and now."""
+    try:
+        return since <= os.path.getmtime(_locate_deletion(name_hash)) <= time.time()
     except (StoreError, OSError):
         return False
+
+
+def _locate_deletion(name_hash: str) -> str:
+    return os.path.join(records_directory(RECORDS_DIRECTORY, "deleted"), name_hash)

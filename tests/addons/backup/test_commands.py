@@ -259,15 +259,13 @@ def test_keep_option_removes_only_this_computers_older_backups_from_the_folder(c
     shutil.rmtree(own)
     own.with_name("kept").rename(own)
     ours = re.sub(r"\d{4}(-\d\d-\d\d-\d{6}-)", r"1999\1", Path(first).name)
-    by_a_wrong_clock = re.sub(r"\d{4}(-\d\d-\d\d-\d{6}-)", r"2999\1", Path(first).name)
     others = {f"other-{ours}", f"{ours}~", "notes.age"}
-    for name in (ours, by_a_wrong_clock, *others):
+    for name in others:
         (folder / name).write_text("made up")
     others.add(Path(its).name)
     done = command.fw("vault backup folder --to", key, "--keep", "1", "--json", "--force").json()
-    left = set(os.listdir(folder)) - others
-    assert left == {Path(done["file"]).name}
-    assert ours in done["removed"]
+    assert done["removed"] == [Path(first).name]
+    assert others < set(os.listdir(folder))
 
 
 def test_a_recovery_sheet_opens_every_backup_that_is_made_for_it(command: CommandLine, new: CommandLine) -> None:

@@ -9,7 +9,7 @@ from unittest.mock import Mock, patch
 import pytest
 
 from factorywager import errors
-from factorywager.addons.backup import file, lines, merging, protected, retention
+from factorywager.addons.backup import file, lines, merging, protected
 from factorywager.addons.backup.collector import BackupCollector
 from factorywager.addons.backup.records import RecordStore
 from factorywager.flow.blocking import run
@@ -95,6 +95,10 @@ def test_an_incomplete_backup_fails_and_removes_no_older_one(computer, snapshot)
     assert len(os.listdir("folder")) == 2
     assert record.exists() is False
 
+    with patch.object(RecordStore, "snapshot", side_effect=snapshot):
+        fw(line, "1", status=errors.CorruptError.exit_status)
+    assert len(os.listdir("folder")) == 2  # the complete one, and the latest
+
 
 def test_backup_prints_no_recovery_sheet_in_a_dry_run_or_if_it_fails(computer):
     statuses = {"new --sheet --dry-run": 0, "key --sheet": 12, "new --sheet --keep 1": 3, "new --split 1/2": 2}
@@ -138,8 +142,15 @@ def test_find_exposing_runs_finds_undo_data_containing_a_protected_secrets_name_
 
 
 def test_merge_record_takes_the_backed_up_record_only_if_it_is_newer():
-    older, newer = make_entry(REF, "older"), make_entry(REF, "newer", 2021)
-    assert (merging.merge_record(older, newer), merging.merge_record(newer, older)) == (newer, None)
+    older, newer, now = make_entry(REF, "older"), make_entry(REF, "newer", 2021), datetime.now(UTC)
+    assert (merging.merge_record(older, newer, now), merging.merge_record(newer, older, now)) == (newer, None)
+
+
+def test_merge_record_ignores_a_record_that_a_fast_clock_has_dated():
+    here, now = make_entry(REF, "done"), datetime.now(UTC)
+    assert merging.merge_record(here, make_entry(REF, "acting", 2999), now) is None
+    replaced = make_entry(REF, "acting", 2021)
+    assert merging.merge_record(here._replace(former=[replaced.current]), replaced, now) is None
 
 
 def test_restore_writes_every_batch_and_exits_22_on_a_conflict(computer, monkeypatch):
@@ -160,14 +171,6 @@ def test_restore_sets_a_folders_service_only_if_it_has_none(computer):
         computer.restore(save(lines.BackupFolder(os.getcwd(), service)), dry_run=service == "dry")
     assert find_folder_service(os.getcwd()) == "first"
     assert list(BackupCollector(computer.operations).collect_items())[-1] == (os.getcwd(), "first")
-
-
-def test_retention_detects_lost_entries_and_ignores_a_truncated_index(computer, monkeypatch):
-    monkeypatch.setattr(retention, "_GRACE", -60)
-    retention.write_index("old", ["a", "b"])
-    assert retention._has_lost_entries("old", retention._read_index("old"), set())
-    Path(retention._locate_index("old")).write_text("1 a b")
-    assert retention._read_index("old") is None
 
 
 def test_newer_records_stop_a_restore_before_it_writes(computer):
@@ -207,3 +210,9 @@ def test_restore_replaces_an_unprotected_value_of_equal_date_only_with_a_protect
     restorer = computer.restore(save(lines.BackupEntry(entry)))
     assert restorer.outcomes == {ref: outcome}
     assert (ref in restorer.newly_protected) is is_protected
+
+
+@pytest.mark.parametrize("path", ["/caf\udce9", "/a\\\udce9", "/caf\u00e9"], ids=["Latin-1", "backslash", "UTF-8"])
+def test_folder_with_any_name_survives_a_backup(path):
+    folder = lines.BackupFolder(path, "local.example")
+    assert list(lines.decode_backup(lines.encode_backup(HEADER, [folder]))) == [HEADER, folder]

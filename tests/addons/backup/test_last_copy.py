@@ -6,14 +6,17 @@ import os
 import shutil
 import time
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
-from factorywager.addons.backup import retention
+from factorywager.addons.backup import file, indexes
 from factorywager.blocking import Secrets
+from factorywager.errors import StorageFullError
 from factorywager.model.standard_names import SERVICE
 from harness.backups import KEY, PUBLIC
 from harness.in_process import fw
+from harness.process import eventually
 from harness.servers.gnome_keyring import GnomeKeyring
 from harness.servers.kwallet import KWallet
 from harness.servers.raw_service import bun_attributes
@@ -71,16 +74,37 @@ def back_up(arguments, status=0):
     return fw(f"store backup {arguments} --to {PUBLIC} --json", status=status)
 
 
-def back_up_yesterday(arguments):
-    """Make a backup that is clearly older than what follows, and return its bytes. Keyrings keep whole seconds."""
+def back_up_earlier(arguments):
+    """Make a backup that is clearly older than what follows, and return its bytes."""
+    second = int(time.time())
     saved = Path(back_up(arguments).json()["file"]).read_bytes()
-    for index in list_indexes():
-        os.utime(index, (time.time() - 86_400,) * 2)
+    if os.environ["FACTORYWAGER_STORE"] != "vault":  # keyrings keep whole seconds
+        eventually(lambda: time.time() > second + 1.02, "the next second begins")
     return saved
 
 
-def list_indexes():
-    return Path(os.environ["FACTORYWAGER_HOME"], "backups/indexes").glob("*.index")
+def list_records(pattern="*/*"):
+    return list(Path(os.environ["FACTORYWAGER_HOME"], "backups").glob(pattern))
+
+
+def misdate_records(seconds):
+    """As if the clock had been wrong by this much until now."""
+    for record in list_records():
+        os.utime(record, (record.stat().st_mtime + seconds,) * 2)
+
+
+def downgrade_records():
+    """Leave only what 1.8.5 writes."""
+    for details in list_records("indexes/*.json"):
+        details.unlink()
+    for deletion in list_records("deleted/*"):
+        status = deletion.stat()
+        deletion.write_bytes(b"")
+        os.utime(deletion, ns=(status.st_atime_ns, status.st_mtime_ns))
+
+
+def full_data_folder():
+    return patch.object(indexes, "write_atomically", side_effect=StorageFullError("example"))
 
 
 def list_backups():
@@ -107,7 +131,7 @@ def lose(name):
 @pytest.mark.parametrize("daemon", _DAEMONS, indirect=True)
 def test_backup_from_before_a_reset_stays_though_the_names_are_stored_again(daemon, nightly):
     store("old")
-    good = back_up_yesterday(nightly)
+    good = back_up_earlier(nightly)
     reset(daemon)
     store("other")
 
@@ -123,7 +147,7 @@ def test_no_extra_backup_stays_after_a_command_has_changed_a_secret(daemon, nigh
     store("old", _NAMES if change == "delete" else _NAMES[:1])
     # KWallet dates an entry anew with each value, so only a backup from an earlier second shows a false alarm.
     is_aged = change == "update" and isinstance(daemon, KWallet)
-    (back_up_yesterday if is_aged else back_up)(nightly)
+    (back_up_earlier if is_aged else back_up)(nightly)
     if change != "update":
         fw("delete", _NAMES[0], "--yes")
     if change != "delete":
@@ -133,27 +157,187 @@ def test_no_extra_backup_stays_after_a_command_has_changed_a_secret(daemon, nigh
     assert len(list_backups()) == 1
 
 
-def test_forced_backup_of_a_damaged_store_leaves_the_existing_one(daemon):
+def test_backup_of_a_damaged_store_saves_the_rest_and_keeps_the_existing_one(daemon, nightly):
     store("old")
-    back_up("n.age")
-    good = Path("n.age").read_bytes()
+    good = back_up_earlier(nightly)
     damage(daemon)
 
-    done = back_up("n.age --force", status=_CORRUPT)
-    assert done.json()["file"] is None
+    done = back_up(nightly, status=_CORRUPT)
+    assert done.json()["entries"] == 2
     assert done.json()["lost"] == [f"{SERVICE}/{_NAMES[0]} cannot be read"]
-    assert Path("n.age").read_bytes() == good
-    assert sorted(os.listdir()) == ["key", "n.age"]
+    assert str(list_backups()[good]) in done.err
+    assert Path(done.json()["file"]).read_bytes() != good
 
-    Path("empty").touch()  # as by mktemp
-    assert back_up("empty --force", status=_CORRUPT).json()["entries"] == 2
-    fw("store restore n.age --key key")
-    assert "kept" not in back_up("n.age --force").err
+
+def test_empty_entry_that_no_backup_has_does_not_stop_backups_from_being_replaced(daemon, nightly):
+    store("old", _NAMES[1:])
+    first = back_up_earlier(nightly)
+    damage(daemon)
+
+    back_up(nightly, status=_CORRUPT)
+    assert first not in list_backups()
+    assert len(list_backups()) == 1
+
+
+def test_backup_with_a_lost_secret_stays_if_the_data_folder_is_full(vault, nightly):
+    store("old")
+    good = back_up_earlier(nightly)
+    lose(_NAMES[0])
+    with full_data_folder():
+        assert "kept" in back_up(nightly).err
+    assert good in list_backups()
+
+
+def test_loss_that_could_not_be_recorded_counts_after_the_name_is_stored_again(daemon):
+    store("old")
+    good = back_up_earlier("b/")
+    lose(_NAMES[0])
+    with full_data_folder():
+        back_up("b/")
+    store("other", _NAMES[:1])
+
+    back_up("b/ --keep 1")
+    assert good in list_backups()
+
+
+def test_backup_without_a_loss_is_replaced_though_the_data_folder_is_full(vault, nightly):
+    store("old")
+    first = back_up_earlier(nightly)
+    with full_data_folder():
+        back_up(nightly)
+    assert first not in list_backups()
+
+
+def test_loss_is_found_behind_a_backup_that_has_no_index(daemon):
+    store("old")
+    good = back_up_earlier("b/")
+    with full_data_folder():
+        back_up("b/")
+    reset(daemon)
+    store("other")
+
+    back_up("b/ --keep 1")
+    assert good in list_backups()
+
+
+def test_only_the_last_backup_from_before_a_loss_stays(reset_store):
+    for value in ("one", "two"):
+        store(value)
+        good = back_up_earlier("b/")
+    reset_store()
+    store("other")
+
+    latest = back_up_earlier("b/ --keep 1")
+    assert list_backups().keys() == {good, latest}
+
+
+def test_backup_stays_if_an_older_copy_of_the_vault_comes_back(vault, nightly):
+    store("one")
+    files = {path: path.read_bytes() for path in Path(os.environ["FACTORYWAGER_HOME"]).glob("vault*")}
+    store("two")
+    good = back_up_earlier(nightly)
+    for path, content in files.items():
+        path.write_bytes(content)
+    assert fw("get", _NAMES[0]).text == "one\n"
+
+    back_up(nightly)
+    assert good in list_backups()
+
+
+@pytest.mark.parametrize("is_released", [False, True], ids=["today", "1.8.5"])
+def test_backup_from_a_fast_clock_stays_after_a_reset(daemon, nightly, is_released):
+    store("old")
+    good = back_up_earlier(nightly)
+    if is_released:
+        downgrade_records()
+    misdate_records(7200)
+    reset(daemon)
+    store("other")
+
+    back_up(nightly)
+    misdate_records(-7200)
+    back_up(nightly)
+    assert good in list_backups()
+
+
+def test_backup_from_a_slow_clock_is_replaced_without_a_warning(reset_store, nightly):
+    store("old")
+    back_up(nightly)
+    misdate_records(-365 * 86_400)
+
+    assert "kept" not in back_up(nightly).err
+    assert len(list_backups()) == 1
+
+
+@pytest.mark.parametrize("is_released", [False, True], ids=["today", "1.8.5"])
+def test_deletion_on_a_fast_clock_does_not_excuse_a_later_loss(vault, nightly, is_released):
+    store("old")
+    back_up(nightly)
+    fw("delete", _NAMES[0], "--yes")
+    misdate_records(7200)
+    store("new", _NAMES[:1])
+    good = back_up_earlier(nightly)
+    if is_released:
+        downgrade_records()
+    lose(_NAMES[0])
+
+    back_up(nightly)
+    assert good in list_backups()
+
+
+def test_backups_of_1_8_5_are_pruned_after_ordinary_changes(reset_store, nightly):
+    store("old")
+    for _ in range(3):
+        back_up_earlier(nightly.removesuffix(" --keep 1"))
+    store("new", _NAMES[:1])
+    fw("delete", _NAMES[1], "--yes")
+    downgrade_records()
+
+    assert "kept" not in back_up(nightly).err
+    assert len(list_backups()) == 1
+
+
+@pytest.mark.parametrize("pattern", ["*.index", "*.json"])
+def test_backup_with_a_truncated_index_stays(vault, nightly, pattern):
+    store("old")
+    good = back_up_earlier(nightly)
+    (record,) = list_records(f"indexes/{pattern}")
+    record.write_bytes(record.read_bytes()[:-4])
+
+    back_up(nightly)
+    assert good in list_backups()
+
+
+def test_forced_backup_keeps_an_armored_one_but_not_an_empty_file(vault):
+    store("old")
+    Path("b").mkdir()
+    Path("b/empty").touch()  # as by mktemp
+    Path("b/armored").write_bytes(armored := b"-----BEGIN AGE ENCRYPTED FILE-----\n")
+
+    assert "kept" not in back_up("b/empty --force").err
+    back_up("b/armored --force")
+    assert armored in list_backups()
+
+
+def test_forced_backup_moves_one_that_it_cannot_read(vault, monkeypatch):
+    def open_unless_backup(path, mode):
+        if path == "b/n.age":
+            raise PermissionError(13, "example")
+        return open(path, mode)
+
+    store("old")
+    Path("b").mkdir()
+    good = back_up_earlier("b/n.age")
+    monkeypatch.setattr(file, "open", open_unless_backup, raising=False)  # root can read any file
+
+    back_up("b/n.age --force")
+    assert list_backups()[good].name != "n.age"
+    assert Path("b/n.age").exists()
 
 
 def test_backup_of_a_damaged_secret_stays_after_it_gets_another_value(daemon, nightly):
     store("old")
-    good = back_up_yesterday(nightly)
+    good = back_up_earlier(nightly)
     damage(daemon)
     back_up(nightly, status=_CORRUPT)
     store("other", _NAMES[:1])
@@ -165,7 +349,7 @@ def test_backup_of_a_damaged_secret_stays_after_it_gets_another_value(daemon, ni
 
 def test_backup_of_a_missing_secret_stays_after_its_name_is_stored_again_and_deleted(vault, nightly):
     store("old")
-    good = back_up_yesterday(nightly)
+    good = back_up_earlier(nightly)
     lose(_NAMES[0])
     back_up(nightly)
     store("other", _NAMES[:1])
@@ -177,7 +361,7 @@ def test_backup_of_a_missing_secret_stays_after_its_name_is_stored_again_and_del
 
 def test_restored_backup_is_pruned_though_the_store_has_newer_values(daemon):
     store("old")
-    good = back_up_yesterday("b/")
+    good = back_up_earlier("b/")
     reset(daemon)
     store("other")
     back_up("b/")
@@ -202,38 +386,30 @@ def test_backup_is_pruned_once_a_secret_that_was_out_of_reach_is_back(vault):
     assert len(list_backups()) == 1
 
 
-@pytest.mark.parametrize(("is_lost", "count"), [(True, 2), (False, 1)])
-def test_forced_backup_keeps_a_much_larger_one_that_has_no_index(vault, is_lost, count):
-    Path("b").mkdir()
+def test_backup_without_an_index_stays(vault, nightly):
     store("old")
-    back_up("b/n.age")
+    good = back_up_earlier(nightly)
     shutil.rmtree(Path(os.environ["FACTORYWAGER_HOME"], "backups/indexes"))
-    for name in _NAMES[1:] if is_lost else ():
-        lose(name)
 
-    back_up("b/n.age --force")
-    assert len(list_backups()) == count
+    assert "has no record of it" in back_up(nightly).err
+    assert good in list_backups()
 
 
-@pytest.mark.parametrize("is_reset", [True, False])
-def test_forced_backup_keeps_one_without_an_index_only_if_the_whole_store_is_newer(reset_store, is_reset):
-    Path("b").mkdir()
+def test_backup_without_an_index_is_replaced_once_it_is_restored(reset_store, nightly):
     store("old")
-    back_up("b/n.age")
+    good = back_up_earlier(nightly)
     shutil.rmtree(Path(os.environ["FACTORYWAGER_HOME"], "backups/indexes"))
-    if is_reset:
-        os.utime("b/n.age", (time.time() - 86_400,) * 2)
-        reset_store()
-    store("new")
+    reset_store()
+    fw("store restore", str(list_backups()[good]), "--key", "key")
 
-    assert ("kept" in back_up("b/n.age --force").err) == is_reset
-    assert len(list_backups()) == 1 + is_reset
+    assert "kept" not in back_up(nightly).err
+    assert len(list_backups()) == 1
 
 
 def replace_after_reset(reset_store):
     """Return the backup that has the old values."""
     store("old")
-    good = back_up_yesterday("b/ --keep 2")
+    good = back_up_earlier("b/ --keep 2")
     reset_store()
     store("other")
     back_up("b/ --keep 2")
@@ -293,14 +469,6 @@ def test_secret_that_another_program_has_deleted_gets_its_latest_previous_versio
 
     fw("secret restore token")
     assert fw("get token").text == f"v{count - 1}\n"
-
-
-@pytest.mark.parametrize(("oldest", "is_lost"), [(999, False), (1000, True)])
-def test_reset_is_noticed_in_the_same_second_as_the_backup(monkeypatch, oldest, is_lost):
-    monkeypatch.setattr(time, "time", lambda: 1000.1)
-    retention.write_index("backup", ["entry"], newest=999)
-    retention.record_losses(["backup"], retention.StoreContents({"entry": 1000}, oldest))
-    assert retention.has_losses("backup") == is_lost
 
 
 @pytest.mark.long

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import time
 from pathlib import Path
 
 import pytest
@@ -67,7 +66,7 @@ def test_keep_option_retains_the_last_backup_made_before_the_vault_was_lost(
         assert "backups" not in status.output
 
 
-def test_keep_option_retains_a_larger_older_backup_that_has_no_index(command: CommandLine) -> None:
+def test_keep_option_retains_an_older_backup_that_has_no_index(command: CommandLine) -> None:
     _fill(command, *_NAMES)
     good = _back_up(command)
     shutil.rmtree(Path(command.env["FACTORYWAGER_HOME"], "backups/indexes"), ignore_errors=True)
@@ -93,16 +92,16 @@ def _lose(*names: str) -> None:
             assert secrets.delete("com.factorywager.cli", name)
 
 
-def test_the_last_backup_of_a_single_lost_entry_stays_for_ninety_days(command: CommandLine) -> None:
+def test_the_last_backup_of_a_single_lost_entry_stays_however_old_it_is(command: CommandLine) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
     good = _back_up(command)
     _lose(_NAMES[0])
-    for days, kept in ((0, {good}), (89, {good}), (91, set())):
-        for mark in Path(command.env["FACTORYWAGER_HOME"], "backups/indexes").glob("*.kept"):
-            os.utime(mark, (time.time() - days * 86400,) * 2)
-        latest = _back_up(command)
-        assert _list(command) == {latest, *kept}
+    _back_up(command)
+    for record in Path(command.env["FACTORYWAGER_HOME"], "backups/indexes").iterdir():
+        os.utime(record, (1e9, 1e9))
+    latest = _back_up(command)
+    assert _list(command) == {good, latest}
 
 
 def test_keep_retains_the_backup_of_a_lost_entry_that_was_once_deleted(command: CommandLine) -> None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from hashlib import blake2b
 from typing import Final
 
@@ -19,10 +19,12 @@ from factorywager.errors import (
     NotFoundError,
     PlatformError,
     StorageFullError,
+    StoreError,
 )
-from factorywager.formats.age.armor import remove_armor
+from factorywager.formats.age.armor import is_armored, remove_armor
 from factorywager.formats.age.file import MAX_HEADER_SIZE, AgeEncryptor, decrypt_chunks, parse_header, unwrap_file_key
 from factorywager.formats.age.keys import Identity, PluginUnwrapper, Recipient, Stanza
+from factorywager.model.paths import identify_path
 from factorywager.system.files.descriptor import FileErrors, read_at
 from factorywager.system.files.private import write_all
 from factorywager.system.files.reading import FileKind, open_user_file
@@ -40,6 +42,7 @@ _FAILURES: Final = FileErrors(
 )
 _BACKUP_FILE: Final = FileKind("a backup", 1 << 62, _FAILURES)
 _CHUNK_SIZE: Final = 1 << 16  # bytes that are read at once
+_DIGEST_SIZE: Final = 8  # bytes; part of the name of a kept backup
 _OTHER_COPY_HINT: Final = "try another copy of the file, or an earlier backup"
 
 
@@ -49,12 +52,12 @@ def write_backup(
     lines: Iterable[bytes],
     *,
     overwrite: bool,
-    before_rename: Callable[[int], None] = lambda size: None,
+    before_rename: Callable[[], None] = lambda: None,
 ) -> int:
     """Write a backup, verify it by reading it back from disk, and then give it its final name.
 
     Args:
-        before_rename: gets the size of the verified backup. If it raises, an existing file stays as it is.
+        before_rename: is called once the backup is verified. If it raises, an existing file stays as it is.
 
     Returns:
         The bytes of the file.
@@ -75,29 +78,39 @@ def write_backup(
             write_all(descriptor, encryptor.finalize())
             flush_and_drop_cache(descriptor)
             _verify_written(descriptor, encryptor, written.digest(), path)
-            size = os.fstat(descriptor).st_size
-            before_rename(size)
-            return size
+            before_rename()
+            return os.fstat(descriptor).st_size
     except ConflictError:
         raise _exists_error(path) from None
 
 
 def identify_backup(path: str) -> str | None:
-    """Return a digest of a backup's header, which is random; ``None`` if the path has no readable age file."""
-    with suppress(OSError):
-        if os.path.isfile(path):
-            with open(path, "rb") as file:
-                start = file.read(_CHUNK_SIZE)
-            if start.startswith(b"age-encryption.org/"):
-                return blake2b(start, digest_size=8).hexdigest()
+    """Return a digest of a backup's header, which is random; ``None`` if the path certainly has no age file."""
+    try:
+        with open(path, "rb") as file:
+            start = file.read(_CHUNK_SIZE)
+    except FileNotFoundError:
+        return None
+    except OSError:  # it may be a backup, and no index has this name
+        return os.urandom(_DIGEST_SIZE).hex()
+
+    if start.startswith(b"age-encryption.org/") or is_armored(start):
+        return blake2b(start, digest_size=_DIGEST_SIZE).hexdigest()
     return None
 
 
-def copy_backup(path: str, target: str) -> None:
-    """Copy a backup as it is. Raises what `write_backup` does."""
-    with open_atomic(target, 0o600, _FAILURES, overwrite=True, is_encrypted=True) as copy, open(path, "rb") as file:
-        for chunk in _read_chunks(file.fileno()):
-            write_all(copy, chunk)
+def set_aside(path: str, target: str) -> None:
+    """Copy a backup that is about to be replaced, or move it if it cannot be read or there is no room for a copy.
+
+    Raises:
+        OSError: it can be neither copied nor moved.
+    """
+    try:
+        with open_atomic(target, 0o600, overwrite=True, is_encrypted=True) as copy, open(path, "rb") as file:
+            for chunk in _read_chunks(file.fileno()):
+                write_all(copy, chunk)
+    except StoreError:
+        os.replace(identify_path(path), target)
 
 
 def check_backup_path(path: str, *, overwrite: bool) -> None:

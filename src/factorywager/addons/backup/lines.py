@@ -105,7 +105,8 @@ def _encode_value(value: Secret) -> dict[str, str]:
 
 
 def _encode_line(record: dict[str, Any]) -> bytes:
-    return json.dumps(record, ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
+    # A path that is not UTF-8 has lone surrogates. Python escapes those as JSON does.
+    return json.dumps(record, ensure_ascii=False, separators=(",", ":")).encode(errors="backslashreplace") + b"\n"
 
 
 def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -17,6 +16,8 @@ from factorywager.errors import StoreError, UnavailableError
 from factorywager.model.home import default_vault_directory, records_directory
 from factorywager.records.deletions import RECORDS_DIRECTORY
 from factorywager.system.files.private import create_private, make_private_directory, read_private, try_remove
+
+from .order import format_date
 
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16
@@ -56,22 +57,11 @@ def _ensure_file(name: str, content: bytes) -> str:
 
 
 _UNSAFE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9]+")
-_DATED_NAME: Final = re.compile(r"(?P<origin>.+)-(?P<date>\d{4}-\d\d-\d\d-\d{6}-\d{3})\.age")
-
-
-def find_newest_of_each(names: Iterable[str]) -> list[str]:
-    """Of the names that `new_name` made on any computer, the latest of each computer and store; the newest first."""
-    dated = sorted(filter(None, map(_DATED_NAME.fullmatch, names)), key=lambda match: match["date"], reverse=True)
-    newest: dict[str, str] = {}
-    for match in dated:
-        newest.setdefault(match["origin"], match[0])
-    return list(newest.values())
 
 
 def new_name(store: str) -> str:
     """The name of a backup that is made now: ``laptop-vault-5d2c-2026-11-02-093000-125.age``, in UTC."""
-    now = datetime.now(UTC)
-    return f"{_build_name_prefix(store)}{now:%Y-%m-%d-%H%M%S}-{now.microsecond // 1000:03}.age"
+    return f"{_build_name_prefix(store)}{format_date(datetime.now(UTC))}.age"
 
 
 def remove_unfinished(folder: str, store: str) -> None:
@@ -84,15 +74,13 @@ def remove_unfinished(folder: str, store: str) -> None:
                 try_remove(path)
 
 
-def list_newest_first(folder: str, store: str, newest: str) -> list[str]:
-    """The names of this computer's backups of a store.
-
-    Args:
-        newest: the name of the one that was just made.  Those with a later date are older: a clock was wrong.
-    """
+def list_own(folder: str, store: str) -> list[str]:
+    """The names of this computer's backups of a store."""
     ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
-    names = [name for name in os.listdir(folder) if ours.fullmatch(name)]
-    return sorted(names, key=lambda name: (name <= newest, name), reverse=True)
+    try:
+        return [name for name in os.listdir(folder) if ours.fullmatch(name)]
+    except OSError:  # a folder may take files without showing them
+        return []
 
 
 def record_spared(store: str, folder: str, name: str | None) -> None:
