@@ -45,7 +45,7 @@ TABLES = {
     ),
     "KeePass, with one more column": (
         '"Account","Login Name","Password","Web Site","Comments","Mine"\n"GitHub","zoe","hunter-21","","","x"\n',
-        {"GitHub.Password": "hunter-21"},
+        {"GitHub.Password": "hunter-21", "GitHub.Mine": "x"},
     ),
     "1Password 7, which writes a backslash before quotes": (
         'Title,Password,Tags\n"a","b \\"c\\"","{(\n    \\"Starter Kit\\"\n)}"\n',
@@ -82,7 +82,7 @@ TABLES = {
     "Bitwarden, whose own fields are lines": (
         "folder,favorite,type,name,notes,fields,reprompt,login_uri,login_username,login_password,login_totp\n"
         ',,login,GitHub,,"PIN: 9876\nRoom: 5",0,https://a.example,zoe,hunter-21,\n',
-        {"GitHub.fields.PIN": "9876", "GitHub.login_password": "hunter-21"},
+        {"GitHub.fields.PIN": "9876", "GitHub.fields.Room": "5", "GitHub.login_password": "hunter-21"},
     ),
     "AWS's keys": (
         "Access key ID,Secret access key\nAKIAIOSFODNN7EXAMPLE,wJalrXUtnFEMI/K7MDENG/bPxRfiCYzEXAMPLEKE\n",
@@ -97,7 +97,7 @@ TABLES = {
     ),
     "people's": (
         "Website,Email,Password,Phone,2FA,Recovery codes\ngithub.example,zoe@a.example,hunter-21,5,yes,\n",
-        {'"github.example".Password': "hunter-21"},
+        {'"github.example".Password': "hunter-21", '"github.example".Phone': "5"},
     ),
     "French": ("Nom,Identifiant,Mot de passe,Site\na,b,c,d\n", {'a."Mot de passe"': "c"}),
     "Spanish": ("Nombre;Usuario;Contraseña\na;b;c\n", {'a."Contraseña"': "c"}),
@@ -149,7 +149,12 @@ def test_csv_with_a_password_column_is_read_and_rewritten_in_any_layout_and_enco
     [
         (["llave"], "Sitio,Llave\na,hunter\n", {"a.Llave": "hunter"}),
         (["2"], "github,hunter\nshop,x\n", {"github.password": "hunter", "shop.password": "x"}),
-        (["4"], '"x","y","zoe","pw","https://a.example/","",""\n', {'"a.example".password': "pw"}),  # Keeper's
+        # Keeper's. Without a header, nothing shows which cells are metadata.
+        (
+            ["4"],
+            '"","","","pw","https://a.example/","a note",""\n',
+            {'"a.example".password': "pw", '"a.example"[5]': "a note"},
+        ),
     ],
 )
 def test_user_specified_column_is_read_as_secrets(columns: list[str], text: str, expected: Mapping[str, str]) -> None:

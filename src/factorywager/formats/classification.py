@@ -220,6 +220,13 @@ def judge_found_value(found_value: FoundValue, *, example: bool = False) -> Judg
     Args:
         example: see `judge_value`.
     """
+    if found_value.is_exported and not example and (text := found_value.value.strip(_SPACE)):
+        token = identify_token(text)
+        suspicion = Suspicion("the file's format") if token is None else Suspicion(token.name, token)
+        if found_value.origin is None:
+            return Judgement(suspicion)
+        return Judgement(suspicion, found_value.origin.description, must_stay=True)
+
     judgement = judge_value(
         found_value.label or found_value.key, found_value.value, secret=found_value.secret, example=example
     )

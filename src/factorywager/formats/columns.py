@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Final, NamedTuple
 
 from factorywager.detection.names import classify_name as says_secret
@@ -144,6 +144,8 @@ class Columns(NamedTuple):
         password_metadata: columns that only describe a password, such as the name of its form field.
         title: the column that names the rows, if any.
         fallback_title: the column that names a row that has neither a title nor a site.
+        headings: the header row as it is written; never shown.
+        contents: the columns of notes, seeds and card numbers, which never name a row.
     """
 
     names: Sequence[str]
@@ -151,21 +153,28 @@ class Columns(NamedTuple):
     password_metadata: frozenset[int]
     title: int | None
     fallback_title: int | None
+    headings: Sequence[str] = ()
+    contents: frozenset[int] = frozenset()
 
     def find_row_title(self, cells: Sequence[str]) -> tuple[str, int | None]:
         """The name of a row, and the column that it stands in."""
         if self.title is not None and self.title < len(cells) and cells[self.title].strip():
             return cells[self.title], self.title
         for column, text in enumerate(cells):
-            if column not in self.passwords and (site := _SITE.fullmatch(text.strip())) is not None:
+            is_secret = column in self.passwords or column in self.contents
+            if not is_secret and (site := _SITE.fullmatch(text.strip())) is not None:
                 return site["host"], column
         if self.title is not None or self.fallback_title is None or self.fallback_title >= len(cells):
             return "", self.title
         return cells[self.fallback_title].strip(), self.fallback_title
 
 
-def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Columns:
-    """The columns of a table, from the row that names them."""
+def parse_header_row(cells: Sequence[str], chosen: Sequence[str], content_labels: Container[str]) -> Columns:
+    """The columns of a table, from the row that names them.
+
+    Args:
+        content_labels: the folded names of `Columns.contents`.
+    """
     names = [cell.strip() for cell in cells]
     chosen_indexes = {int(column) - 1 for column in chosen if column.isdecimal()}
 
@@ -183,6 +192,9 @@ def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Column
             shown_names.append("")
 
     passwords = frozenset(password_indexes)
+    contents = frozenset(
+        index for index, name in enumerate(names) if fold_name(strip_decoration(name)) in content_labels
+    )
     lowered = [name.lower() for name in names]
     return Columns(
         names=shown_names,
@@ -192,7 +204,9 @@ def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Column
             index for index, name in enumerate(lowered) if name.endswith(("_element", " element"))
         ),
         title=_find_title_column(lowered),
-        fallback_title=_find_first_plain_column(lowered, passwords),
+        fallback_title=_find_first_plain_column(lowered, passwords | contents),
+        headings=names,
+        contents=contents,
     )
 
 
@@ -231,7 +245,7 @@ def _find_first_plain_column(names: Sequence[str], passwords: frozenset[int]) ->
 _MARK: Final = "*"
 _LINE: Final = re.compile(r"[^\r\n]+")
 _LABELLED: Final = re.compile(r"(?P<label>[^\s:](?:[^:\r\n]{0,40}[^\s:])?):(?!//)[ \t]*(?P<value>[^\r\n]*)")
-_KIND: Final = ("NoteType", "SecretType")  # then a line without a name continues the one before
+KIND_LABELS: Final = ("NoteType", "SecretType")  # then a line without a name continues the one before
 
 
 class LabelledValue(NamedTuple):
@@ -285,22 +299,25 @@ def parse_pair_row(row: Sequence[str]) -> list[LabelledValue]:
 
 
 def parse_labelled_lines(text: str) -> list[LabelledValue]:
-    """The values of a field that is a login in lines; none for any other text."""
+    """The values of a field that consists of ``LABEL: VALUE`` lines; none for any other text."""
     values: list[LabelledValue] = []
     for line in _LINE.finditer(text):
-        match = _LABELLED.fullmatch(line[0])
+        has_kind = bool(values) and values[0].label in KIND_LABELS
+        # LastPass ends an item with its notes, which may have any lines.
+        is_in_notes = has_kind and values[0].label == "NoteType" and values[-1].label == "Notes"
+        match = None if is_in_notes else _LABELLED.fullmatch(line[0])
         if match is not None:
             begin, end = (line.start() + offset for offset in match.span("value"))
             # A program wrote this entry, so a space after the colon is part of the value.
-            if values and values[0].label in _KIND:
+            if has_kind:
                 begin = line.start() + match.end("label") + 1
             is_secret = is_password_name(match["label"]) or says_secret(match["label"], match["value"]) is True
             values.append(LabelledValue(match["label"], begin, end, is_secret))
         elif line[0].strip():
-            if not values or values[0].label not in _KIND:
+            if not has_kind:
                 return []
             values[-1] = values[-1]._replace(end=line.end())
-    return values if any(value.secret for value in values) else []
+    return values
 
 
 def _labels(row: Sequence[str]) -> Sequence[str]:

@@ -9,9 +9,12 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from html import escape, unescape
+from itertools import groupby
 from typing import Final, NamedTuple
 
+from .classification import find_suspicion
 from .columns import (
+    KIND_LABELS,
     Columns,
     find_first_pair_row,
     is_header_row,
@@ -19,20 +22,25 @@ from .columns import (
     parse_header_row,
     parse_labelled_lines,
     parse_pair_row,
+    strip_decoration,
 )
 from .document import Document, KeyPath, check_value_limits, drop_unsafe_slots, join_key_path
 from .found import FoundValue
 from .nested import make_unique_paths
+from .password_managers import custom_fields
 from .password_managers.items import (
     CARD_LABELS,
+    FREE_TEXT_LABELS,
+    NOTE_LABELS,
     SEED_LABELS,
     add_accounts_to_titles,
     find_account,
     fold_label,
-    list_secret_labels,
+    mark_exported,
     mark_seed,
 )
-from .table import Cell, Layout, preview_table, resolve_layout
+from .password_managers.metadata import is_metadata
+from .table import Cell, Layout, format_row, preview_table, resolve_layout
 
 name = "csv"
 
@@ -41,6 +49,15 @@ _MARKUP: Final = re.compile(r"[&<>]")
 _LASTPASS_COLUMNS: Final = frozenset({"grouping", "extra", "fav"})
 # KeePass quotes every field, and escapes quotes and backslashes with a backslash (its KeePassCsv1x.cs).
 _KEEPASS_COLUMNS: Final = ("Account", "Login Name", "Password", "Web Site", "Comments")
+_ROBOFORM_COLUMN: Final = "RfFieldsV2"  # the last one; each cell from there on is a field
+_HEADERS_WITHOUT_PASSWORDS: Final = (
+    {"title", "note"},  # Dashlane's securenotes.csv
+    {"title", "note", "category"},
+    {"Secret Name", "Secret URL", "Notes"},  # Zoho's general export, whose other columns have no headings
+)
+_FIELD_LISTS: Final = frozenset({"fields", "customdata"})  # Bitwarden's and Zoho's columns of `LABEL: VALUE` lines
+# A description is not among these, because it is often the title in a spreadsheet.
+_CONTENT_LABELS: Final = NOTE_LABELS | SEED_LABELS | CARD_LABELS | _FIELD_LISTS | {"memo", "pin", "customfields"}
 _HINT: Final = (
     "specify the password column by name (column=NAME) or number (column=3), or add a header row such as name,password"
 )
@@ -50,6 +67,7 @@ _DOUBLED_BACKSLASH_REMARK: Final = (
     "the backslashes are stored as written, but KeePass doubles them in its exports; check this value"
 )
 _HTML_ENTITY_REMARK: Final = "the file was saved from a web page, so &amp; is read as &"
+_ROBOFORM_REMARK: Final = "RoboForm adds a quote (') before this value, which is not stored"
 
 
 def recognizes(file: str) -> bool:
@@ -67,7 +85,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
         CorruptError: `csv` cannot read it, or nothing names the columns.
     """
     document = Document(raw, file, allow_utf16=True)
-    values = list(_values(document, chosen))
+    table = _detect_table(document, chosen)
+    values = list(_values(document, table, chosen))
     found_values = [
         FoundValue(
             key=join_key_path(value.path),
@@ -81,12 +100,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     ]
 
     labels = [fold_label(next((part for part in value.path[:0:-1] if isinstance(part, str)), "")) for value in values]
-    if any(value.secret for value in values) or not (SEED_LABELS | CARD_LABELS).isdisjoint(labels):
-        secrets = list_secret_labels(labels)
-        found_values = [
-            _mark_item_field(found_value, label) if label in secrets else found_value
-            for found_value, label in zip(found_values, labels, strict=True)
-        ]
+    if _is_export(table, values):
+        found_values = list(map(_mark_item_field, found_values, values))
 
     rows: dict[KeyPath, dict[str, str]] = {}
     for value, label in zip(values, labels, strict=True):
@@ -95,17 +110,32 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment, chosen))
 
 
-def _mark_item_field(found_value: FoundValue, label: str) -> FoundValue:
-    if found_value.value.lower() in ("yes", "no", "true", "false"):  # a list of who has 2FA
+def _is_export(table: _Table | None, values: Sequence[_Value]) -> bool:
+    """Whether a table is a list of passwords, seeds or cards, whose other fields are worth keeping too."""
+    columns = None if table is None else table.columns
+    if columns is not None and columns.passwords:
+        return True
+    if columns is not None and any(set(columns.headings) == header for header in _HEADERS_WITHOUT_PASSWORDS):
+        return True
+    if any(value.secret or value.label == "SecretData" for value in values):  # Zoho's column for any kind of item
+        return True
+    labels = SEED_LABELS | CARD_LABELS
+    return any(fold_label(value.label) in labels and not is_metadata(value.label, value.field.text) for value in values)
+
+
+def _mark_item_field(found_value: FoundValue, value: _Value) -> FoundValue:
+    if value.secret is False:
         return found_value
-    return mark_seed(found_value) if label in SEED_LABELS else found_value._replace(secret=True)
+    if not value.secret and is_metadata(value.label, found_value.value, is_custom=value.is_custom):
+        return found_value
+    return mark_seed(found_value) if fold_label(value.label) in SEED_LABELS else mark_exported(found_value)
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return {
-        join_key_path(value.path): value.field.text for value in _values(Document(raw, file, allow_utf16=True), chosen)
-    }
+    document = Document(raw, file, allow_utf16=True)
+    values = _values(document, _detect_table(document, chosen), chosen)
+    return {join_key_path(value.path): value.field.text for value in values}
 
 
 def has_header(text: str) -> bool:
@@ -125,6 +155,19 @@ class _Value(NamedTuple):
     secret: bool | None
     remarks: tuple[str, ...] = ()
     row: KeyPath = ()  # the start of the path
+    label: str = ""  # as it is written; the path has none that may be a value
+    is_custom: bool = False  # see `metadata.is_metadata_label`
+
+
+class _RowCell(NamedTuple):
+    """A cell with the paths of its row and column; the other attributes are those of `_Value`."""
+
+    row: KeyPath
+    column: KeyPath
+    field: Cell
+    secret: bool | None
+    label: str
+    is_custom: bool = False
 
 
 class _Table(NamedTuple):
@@ -135,9 +178,8 @@ class _Table(NamedTuple):
     columns: Columns | None
 
 
-def _values(document: Document, chosen: Sequence[str]) -> Iterator[_Value]:
+def _values(document: Document, table: _Table | None, chosen: Sequence[str]) -> Iterator[_Value]:
     """Every field with its path; the fields that name columns and rows are only in the paths."""
-    table = _detect_table(document, chosen)
     if table is None:
         return
 
@@ -152,14 +194,16 @@ def _values(document: Document, chosen: Sequence[str]) -> Iterator[_Value]:
     cells = _iter_pair_cells(rows, chosen) if table.columns is None else _iter_column_cells(rows, table.columns)
     is_encoded = table.columns is not None and _is_encoded(document.text, table.columns)
 
-    count = 0
-    for row, column, field, secret in cells:
-        for part in _split_cell(document, layout, (*row, *column), field, secret):
-            check_value_limits(part.path, count, document)
-            count += 1
-            is_doubled = "\\\\" in document.text[part.field.begin : part.field.end]
-            value = part._replace(row=row, remarks=part.remarks + (backslash_remarks if is_doubled else ()))
-            yield _unescape_html(value) if is_encoded else value
+    has_passwords = table.columns is None or bool(table.columns.passwords)
+    parts = (part for cell in cells for part in _split_cell(document, layout, cell, has_passwords=has_passwords))
+    if table.columns is not None and _ROBOFORM_COLUMN in table.columns.headings:
+        parts = (part for _, row in groupby(parts, lambda part: part.row) for part in _read_roboform_row(list(row)))
+
+    for count, part in enumerate(parts):
+        check_value_limits(part.path, count, document)
+        is_doubled = "\\\\" in document.text[part.field.begin : part.field.end]
+        value = part._replace(remarks=part.remarks + (backslash_remarks if is_doubled else ()))
+        yield _unescape_html(value) if is_encoded else value
 
 
 def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:
@@ -187,7 +231,7 @@ def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:
     # If no separator splits the first row, the table may have a single column, such as `password`.
     layout, rows = max(previews, key=lambda preview: len(preview.rows[0]))
     if len(rows[0]) == 1 and is_header_row(rows[0], chosen):
-        return _Table(layout, 1, parse_header_row(rows[0], chosen))
+        return _Table(layout, 1, parse_header_row(rows[0], chosen, _CONTENT_LABELS))
 
     # Without a header, the user has to give the number of the password column.
     numbered_columns = make_numbered_columns(chosen)
@@ -207,7 +251,7 @@ def _reject_data_above_header(document: Document, layout: Layout, rows_above: Se
 
 def _read_header(document: Document, layout: Layout, header: Sequence[str], chosen: Sequence[str]) -> Columns:
     """The columns of a header row, which must include all that the user has chosen by name."""
-    columns = parse_header_row(header, chosen)
+    columns = parse_header_row(header, chosen, _CONTENT_LABELS)
     header_names = [cell.strip().casefold() for cell in header]
     absent = [column for column in chosen if not column.isdecimal() and column not in header_names]
     if absent:
@@ -221,9 +265,7 @@ def _is_empty(document: Document, row: Sequence[Cell]) -> bool:
     return not any(field.text.strip() or document.text[field.begin : field.end].strip() for field in row)
 
 
-def _iter_column_cells(
-    rows: Sequence[Sequence[Cell]], columns: Columns
-) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
+def _iter_column_cells(rows: Sequence[Sequence[Cell]], columns: Columns) -> Iterator[_RowCell]:
     names = make_unique_paths(columns.names)
     titles = [columns.find_row_title([field.text for field in row]) for row in rows]
     for title, (_, title_column), row in zip(
@@ -232,35 +274,123 @@ def _iter_column_cells(
         for column, field in enumerate(row):
             if column != title_column:
                 secret = True if column in columns.passwords else False if column in columns.password_metadata else None
-                yield title, names[column] if column < len(names) else (column,), field, secret
+                path = names[column] if column < len(names) else (column,)
+                heading = columns.headings[column] if column < len(columns.headings) else ""
+                # 1Password 7 decorates the headings of the fields in an item's sections.
+                yield _RowCell(title, path, field, secret, heading, is_custom=strip_decoration(heading) != heading)
 
 
-def _iter_pair_cells(
-    rows: Sequence[Sequence[Cell]], chosen: Sequence[str]
-) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
+def _iter_pair_cells(rows: Sequence[Sequence[Cell]], chosen: Sequence[str]) -> Iterator[_RowCell]:
     for title, row in zip(make_unique_paths(row[0].text for row in rows), rows, strict=True):
         pairs = parse_pair_row([field.text for field in row])
         for path, pair in zip(make_unique_paths(pair.label for pair in pairs), pairs, strict=True):
-            yield title, path, row[pair.begin], pair.secret or pair.label.casefold() in chosen or None
+            secret = pair.secret or pair.label.casefold() in chosen or None
+            yield _RowCell(title, path, row[pair.begin], secret, pair.label, is_custom=True)
 
 
-def _split_cell(
-    document: Document, layout: Layout, path: KeyPath, field: Cell, secret: bool | None
-) -> Iterator[_Value]:
-    """A field, or the lines of a login that it contains."""
+def _split_cell(document: Document, layout: Layout, cell: _RowCell, *, has_passwords: bool) -> Iterator[_Value]:
+    """A cell, or the fields that it contains."""
+    field, column = cell.field, fold_label(cell.label)
     written = document.text[field.begin : field.end]
     is_quoted = written.startswith('"')
     inner = written[1:-1] if is_quoted else written
-    labelled = parse_labelled_lines(inner) if secret is None and ":" in inner else []
-    if not labelled:
-        remarks = (_PADDED_REMARK,) if secret and field.text != field.text.strip(" ") else ()
-        yield _Value(path, field, layout.writer(is_quoted=is_quoted), secret, remarks)
+    whole = _Value(
+        path=(*cell.row, *cell.column),
+        field=field,
+        write=layout.writer(is_quoted=is_quoted),
+        secret=cell.secret,
+        remarks=(_PADDED_REMARK,) if cell.secret and field.text != field.text.strip(" ") else (),
+        row=cell.row,
+        label=cell.label,
+        is_custom=cell.is_custom,
+    )
+    if cell.secret is not None or ":" not in inner:
+        yield whole
         return
-    for name, pair in zip(make_unique_paths(pair.label for pair in labelled), labelled, strict=True):
-        part = inner[pair.begin : pair.end]
-        begin = field.begin + is_quoted + pair.begin
-        cell = Cell(layout.unescape(part) if is_quoted else part, begin, begin + len(part))
-        yield _Value((*path, *name), cell, layout.line_writer(is_quoted=is_quoted), pair.secret or None)
+    if column == "customfields" and is_quoted and (nordpass_fields := _split_nordpass_cell(layout, whole)):
+        yield from nordpass_fields
+        return
+
+    lines = parse_labelled_lines(inner)
+    has_secret = any(line.secret for line in lines)
+    # People write `PIN: …` into a note too, so a note is split only if a program has composed it.
+    is_field_list = bool(lines) and column in _FIELD_LISTS
+    is_typed_item = has_secret and lines[0].label in KIND_LABELS
+    is_login = has_secret and column not in FREE_TEXT_LABELS and (len(lines) == 1 or not has_passwords)
+    if not (is_field_list or is_typed_item or is_login):
+        yield whole._replace(secret=has_secret or None)
+        return
+
+    for name, line in zip(make_unique_paths(line.label for line in lines), lines, strict=True):
+        part = inner[line.begin : line.end]
+        begin = field.begin + is_quoted + line.begin
+        yield whole._replace(
+            path=(*whole.path, *name),
+            field=Cell(layout.unescape(part) if is_quoted else part, begin, begin + len(part)),
+            write=layout.line_writer(is_quoted=is_quoted),
+            secret=line.secret or None,
+            label=line.label,
+            is_custom=line.label not in (*KIND_LABELS, "Language"),
+        )
+
+
+def _split_nordpass_cell(layout: Layout, whole: _Value) -> list[_Value]:
+    """The custom fields in a quoted cell; none if it is stored whole."""
+    text = whole.field.text
+    # JSON with a recognizable secret is one secret in any file, and programs refer to it by that name.
+    if find_suspicion(whole.label, text) is not None:
+        return []
+
+    def locate(offset: int) -> int:
+        return whole.field.begin + 1 + offset + text.count('"', 0, offset)  # each quote is escaped
+
+    fields = custom_fields.parse_nordpass_fields(text)
+    write = layout.line_writer(is_quoted=True)
+    return [
+        whole._replace(
+            path=(*whole.path, *name),
+            field=Cell(field.value, locate(field.begin), locate(field.end)),
+            write=lambda new: write(custom_fields.escape_nordpass(new)),
+            secret=field.is_hidden or None,
+            label=field.label,
+            is_custom=True,
+        )
+        for name, field in zip(make_unique_paths(field.label for field in fields), fields, strict=True)
+    ]
+
+
+def _read_roboform_row(row: Sequence[_Value]) -> Iterator[_Value]:
+    """A row's values without RoboForm's escapes, and with its fields as ``Bank.fields.LABEL``."""
+    fields = []
+    for value in row:
+        if value.label in ("Login", "Pwd"):
+            yield _unescape_roboform(value)
+        elif value.label in (_ROBOFORM_COLUMN, "") and (field := custom_fields.parse_roboform_field(value.field.text)):
+            fields.append((value, field))
+        else:
+            yield value
+
+    for name, (value, field) in zip(make_unique_paths(field.label for _, field in fields), fields, strict=True):
+        yield _unescape_roboform(_narrow_to_field(value, field)._replace(path=(*value.row, "fields", *name)))
+
+
+def _narrow_to_field(value: _Value, field: custom_fields.CustomField) -> _Value:
+    before = value.field.text[: field.begin]
+    return value._replace(
+        field=value.field._replace(text=field.value),
+        write=lambda new: value.write(before + format_row([new])),
+        label=field.label,
+        is_custom=True,
+    )
+
+
+def _unescape_roboform(value: _Value) -> _Value:
+    text = custom_fields.unescape_roboform(value.field.text)
+    return value._replace(
+        field=value.field._replace(text=text),
+        write=lambda new: value.write(custom_fields.escape_roboform(new)),
+        remarks=value.remarks if text == value.field.text else (*value.remarks, _ROBOFORM_REMARK),
+    )
 
 
 def _is_encoded(text: str, columns: Columns) -> bool:

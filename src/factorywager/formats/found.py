@@ -58,6 +58,8 @@ class FoundValue(NamedTuple):
         owner: the entry that the value belongs to, if the file's tool has services, too.
         title: a more descriptive entry name: ``GitHub.password`` for ``items[3].login.password``.
         short_title: the title without the account, if it has one; an earlier migration may have used that name.
+        is_exported: whether it is a secret of a password manager's item. No program expands such a text, and it is lost
+            when the user deletes the export.
     """
 
     key: str
@@ -73,6 +75,7 @@ class FoundValue(NamedTuple):
     title: str | None = None
     overridden_slots: tuple[Slot, ...] = ()
     short_title: str | None = None
+    is_exported: bool = False
 
     def __repr__(self) -> str:
         return f"FoundValue({self.key!r}, line={self.line})"

@@ -91,7 +91,7 @@ class Layout(NamedTuple):
         def write(text: str) -> bytes:
             if "\n" in text or "\r" in text or text != text.strip():
                 raise make_unwritable_error("one line of a CSV field", "with a newline or surrounding spaces")
-            if not is_quoted and not _SAFE_UNQUOTED.fullmatch(text):
+            if text and not is_quoted and not _SAFE_UNQUOTED.fullmatch(text):
                 raise make_unwritable_error("an unquoted field", "with spaces or separators")
             return (self._within_quotes(text) if is_quoted else text).encode()
 

@@ -54,8 +54,15 @@ def _parse_response(response: object, file: str) -> Sequence[FoundValue]:
     match response:
         case {"found": list(rows)}:
             return [
-                FoundValue(key, value, remarks=tuple(remarks), secret=secret, origin=origin and ValueOrigin(*origin))
-                for key, value, remarks, secret, origin in rows
+                FoundValue(
+                    key,
+                    value,
+                    remarks=tuple(remarks),
+                    secret=secret,
+                    origin=origin and ValueOrigin(*origin),
+                    is_exported=is_exported,
+                )
+                for key, value, remarks, secret, origin, is_exported in rows
             ]
         case {"error": str(kind), "message": str(message), "hint": str() | None as hint}:
             raise getattr(errors, kind)(message, hint=hint)
@@ -71,7 +78,10 @@ def run_child() -> None:
         values = keepass.unlock(
             b64decode(request["raw"]), request["file"], request["password"], reserve_memory=_limit_memory
         )
-        response = {"found": [(value.key, value.value, value.remarks, value.secret, value.origin) for value in values]}
+        rows = [
+            (value.key, value.value, value.remarks, value.secret, value.origin, value.is_exported) for value in values
+        ]
+        response = {"found": rows}
     except FactoryWagerError as error:
         response = {"error": type(error).__name__, "message": error.message, "hint": error.hint}
     sys.stdout.write(json.dumps(response))

@@ -110,6 +110,18 @@ def test_keepass_password_with_an_unresolvable_placeholder_is_excluded_with_a_re
     assert UNRESOLVED[title][1] in judgement.exclusion_reason
 
 
+@pytest.mark.parametrize("key", ['main."a\\"b"', "groups.r.Notes"])
+def test_unprotected_field_and_group_note_are_secrets(key: str, found_values: dict[str, FoundValue]) -> None:
+    judgement = judge_found_value(found_values[key])
+    assert judgement.suspicion
+    assert not judgement.must_stay
+
+
+@pytest.mark.parametrize("key", ["main.UserName", "main.URL", 'legacy."TOTP Settings"'])
+def test_metadata_of_an_entry_is_not_a_secret(key: str, found_values: dict[str, FoundValue]) -> None:
+    assert not judge_found_value(found_values[key]).suspicion
+
+
 @pytest.mark.parametrize("title", SEEDS)
 def test_totp_seed_from_a_keepassxc_database_gives_the_same_code_as_keepassxc_cli(
     title: str, database: Path, found_values: dict[str, FoundValue]
@@ -135,7 +147,7 @@ def test_migrate_stores_supported_items_and_reports_the_rest(command: CommandLin
     assert "HOTP" in done.err
     left = {each["variable"]: each["why"] for each in done.json()["left"]}
     assert "binary attachment" in left["main.attachments.photo"]
-    assert {"dangling.Password", "groups.r.Notes"} <= left.keys()
+    assert "dangling.Password" in left
     for name, value in {"main.attachments.id-ed25519": KEY, "main.notes": "1111 2222"}.items():
         assert command.fw("get -n", name).out == value.encode()
     assert len(command.fw("otp", "legacy.totp seed").out.strip()) == 8

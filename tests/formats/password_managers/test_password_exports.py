@@ -91,12 +91,16 @@ def test_keepassxc_csv_backslashes_are_read_literally(tmp_path: Path) -> None:
             '"verification number(cvv)",\n,"pw-1","x","4111",,"Home","123",\n',
             {
                 'Home."base station password(password)"': "pw-1",
+                'Home."name(name)"': "x",
                 'Home."number(ccnum)"': "4111",
                 'Home."verification number(cvv)"': "123",
             },
         ),
         ('"UUID","TITLE","SCOPE","1: WIRELESS PASSWORD"\n,"Home",,"pw-1"\n', {'Home."1: WIRELESS PASSWORD"': "pw-1"}),
-        ("Company,Holder,CurrentPassword,HasPassword\nAcme,bob,pw-1,yes\n", {"Acme.CurrentPassword": "pw-1"}),
+        (
+            "Company,Holder,CurrentPassword,HasPassword\nAcme,bob,pw-1,yes\n",
+            {"Acme.Holder": "bob", "Acme.CurrentPassword": "pw-1"},
+        ),
         (BROWSER + "Wiki,,bob,pw-1,1111 2222\n", {"Wiki.password": "pw-1", "Wiki.note": "1111 2222"}),
         ("name,password,cardnumber,cvc\nVisa,,4111,123\n", {"Visa.cardnumber": "4111", "Visa.cvc": "123"}),
         ("name,email,notes\nBob,bob@example.com,call back\n", {}),
@@ -134,6 +138,7 @@ def test_proton_pass_export_yields_logins_notes_and_cards() -> None:
         "Visa.number": "4111",
         "Visa.verificationNumber": "123",
         "Visa.pin": "0000",
+        "Visa.cardholderName": "Bob",
     }
 
 

@@ -41,9 +41,9 @@ FIELDS = {
     ),
     "Bitwarden, after the same": (
         "bitwarden",
-        '{"items": [{"name": "GitHub", "fields": [{"name": "spare", "type": 1.0, "value": "tok-77"},'
-        '{"name": "old", "type": "1", "value": "tok-78"}, {"name": "shown", "type": 10.0, "value": "red"}]}]}',
-        {"GitHub.spare.value": "tok-77", "GitHub.old.value": "tok-78"},
+        '{"items": [{"name": "GitHub", "fields": [{"name": "login", "type": 1.0, "value": "tok-77"},'
+        '{"name": "old", "type": "1", "value": "tok-78"}, {"name": "url", "type": 10.0, "value": "red"}]}]}',
+        {"GitHub.login.value": "tok-77", "GitHub.old.value": "tok-78"},
     ),
     "AWS's command, for a binary secret": (
         "json",

@@ -20,6 +20,7 @@ from factorywager.formats.nested import get_dict, get_list, get_str, make_unique
 from factorywager.formats.structured.json_text import parse_json
 
 from .google_authenticator import Transfer, read_transfer
+from .items import mark_exported
 from .totp import Totp, decode_seed, split_label, split_url
 
 name = "authenticator"
@@ -83,13 +84,11 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             url, origin = account.read().to_url(account.issuer, account.account), account.origin
         except CorruptError as error:
             url, origin = _SKIPPED_SEED_TEXT, account.origin or ValueOrigin(error.message, is_external=False)
-        found_values.append(
-            FoundValue(join_key_path((*path, "otp")), url, remarks=account.remarks, secret=True, origin=origin)
-        )
+        seed = FoundValue(join_key_path((*path, "otp")), url, remarks=account.remarks, origin=origin)
+        found_values.append(mark_exported(seed))
         if account.note:
-            found_values.append(
-                FoundValue(join_key_path((*path, "notes")), account.note, secret=True, origin=account.origin)
-            )
+            note = FoundValue(join_key_path((*path, "notes")), account.note, origin=account.origin)
+            found_values.append(mark_exported(note))
     return found_values
 
 

@@ -22,7 +22,6 @@ name = "bitwarden"
 _ITEM: Final = re.compile(r"(?:items)?\[([0-9]+)\](?:\.fields\[([0-9]+)\](?=\.value\Z))?")
 
 _TYPE: Final = re.compile(r"\.fields\[[0-9]+\]\.type\Z")
-_SECRET: Final = re.compile(r"\.(?:notes|login\.password|card\.(?:number|code)|sshKey\.privateKey)\Z|assword\Z")
 _ATTACHMENT: Final = re.compile(r"(?:items)?\[[0-9]+\]\.attachments\[")
 _TRASHED: Final = ValueOrigin("in the trash", is_external=True)
 
@@ -40,7 +39,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: the file is not JSON, has no items, or is an encrypted export.
     """
     document = Document(raw, file)
-    leaves = json.read_leaves(document)
+    leaves = json.read_leaves(document, is_export=True)
     names = _make_key_namer(document)
 
     # a hidden field has the type 1 (bitwarden/clients, FieldType)
@@ -51,8 +50,12 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     found_values = []
     for leaf in leaves:
         if key := names(leaf.key):
-            secret = True if leaf.key in hidden or _SECRET.search(leaf.key) else None
-            found_value = leaf._replace(key=key, title=None, short_title=None, secret=secret)
+            is_secret = leaf.is_exported or leaf.key in hidden
+            if _ATTACHMENT.match(leaf.key):  # the export only describes the file
+                is_secret = leaf.key.endswith(".fileName")
+            found_value = leaf._replace(
+                key=key, title=None, short_title=None, secret=is_secret or None, is_exported=is_secret
+            )
             if leaf.key.partition(".")[0] in trashed:
                 found_value = found_value._replace(origin=_TRASHED)
             elif _ATTACHMENT.match(leaf.key):

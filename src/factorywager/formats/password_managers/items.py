@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Final
 
 from factorywager.errors import CorruptError
@@ -19,8 +19,7 @@ from .totp import Totp
 
 MAX_ATTACHMENT_SIZE: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
 MISSING_ATTACHMENT: Final = ValueOrigin("an attachment whose content is not in this file", is_external=True)
-
-_LARGE: Final = ValueOrigin(
+LARGE_ATTACHMENT: Final = ValueOrigin(
     f"an attachment larger than {MAX_ATTACHMENT_SIZE >> 10} KiB; save it from your password manager", is_external=True
 )
 _BINARY: Final = ValueOrigin("a binary attachment; save it from your password manager", is_external=True)
@@ -28,6 +27,11 @@ _SKIPPED_ATTACHMENT_TEXT: Final = "(attachment)"  # in the place of its content,
 
 # Labels of fields, as `fold_label` returns them.
 NOTE_LABELS: Final = frozenset({"note", "notes", "extra", "comments", "additionalinfo"})
+FREE_TEXT_LABELS: Final = (
+    NOTE_LABELS
+    | {"comment", "content", "description", "documentcontent", "memo", "text"}
+    | {"notiz", "notizen", "notas", "remarques"}
+)
 SEED_LABELS: Final = frozenset(
     {"totp", "totpuri", "logintotp", "otp", "otpauth", "otpsecret", "otpurl", "onetimepassword", "twofasecret"}
 )
@@ -41,15 +45,9 @@ def fold_label(label: str | int) -> str:
     return fold_name(strip_decoration(str(label)))
 
 
-def list_secret_labels(labels: Iterable[str]) -> frozenset[str]:
-    """The labels, besides those of passwords, that hold secrets in an export with these labels."""
-    return (
-        NOTE_LABELS
-        | SEED_LABELS
-        | CARD_LABELS
-        | {"pin"}
-        | (set() if CARD_LABELS.isdisjoint(labels) else {"number", "code"})
-    )
+def mark_exported(found_value: FoundValue) -> FoundValue:
+    """A field of an item as a secret."""
+    return found_value._replace(secret=True, is_exported=True)
 
 
 def find_account(fields: Mapping[str, str]) -> str:
@@ -104,14 +102,15 @@ def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None 
         content: ``None`` if the export does not have it.
         origin: the reason why its whole item is skipped.
     """
-    if content is None or len(content) > MAX_ATTACHMENT_SIZE:
-        return FoundValue(
-            key, _SKIPPED_ATTACHMENT_TEXT, origin=origin or (MISSING_ATTACHMENT if content is None else _LARGE)
-        )
+    skipped = mark_exported(FoundValue(key, _SKIPPED_ATTACHMENT_TEXT))
+    if content is None:
+        return skipped._replace(origin=origin or MISSING_ATTACHMENT)
+    if len(content) > MAX_ATTACHMENT_SIZE:
+        return skipped._replace(origin=origin or LARGE_ATTACHMENT)
     text = content.decode(errors="replace")
     if "\0" in text or text.encode() != content:
-        return FoundValue(key, _SKIPPED_ATTACHMENT_TEXT, origin=origin or _BINARY)
-    return FoundValue(key, text, secret=True, origin=origin)
+        return skipped._replace(origin=origin or _BINARY)
+    return mark_exported(FoundValue(key, text, origin=origin))
 
 
 def mark_seed(found_value: FoundValue) -> FoundValue:
@@ -121,11 +120,10 @@ def mark_seed(found_value: FoundValue) -> FoundValue:
             Totp.parse(found_value.value)
     except CorruptError as error:
         return flag_unusable(found_value, error)
-    return found_value._replace(secret=True)
+    return mark_exported(found_value)
 
 
 def flag_unusable(found_value: FoundValue, error: CorruptError) -> FoundValue:
     """A seed that is stored as it is written, with the reason why it gives no codes."""
-    return found_value._replace(
-        secret=True, remarks=(*found_value.remarks, f"`fw secret otp` cannot use this seed: {error.message}")
-    )
+    remark = f"`fw secret otp` cannot use this seed: {error.message}"
+    return mark_exported(found_value)._replace(remarks=(*found_value.remarks, remark))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Iterable, Mapping
+from itertools import chain, count
 from typing import Final, NamedTuple
 
 from factorywager.formats.columns import is_password_name
@@ -11,10 +12,12 @@ from factorywager.formats.document import KeyPath, join_key_path
 from factorywager.formats.names import may_be_secret
 from factorywager.formats.nested import UNLABELLED_FIELD, NestedField, make_unique_paths
 
-from .items import NOTE_LABELS, find_account, fold_label, list_secret_labels
+from .items import CARD_LABELS, NOTE_LABELS, SEED_LABELS, find_account, fold_label
+from .nested_exports import ExportSecret, find_element
 
 _TITLES: Final = ("title", "name")
 _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)")
+_STANDARD_LABELS: Final = NOTE_LABELS | SEED_LABELS | CARD_LABELS | {"pin", "privatekey"}
 _MAX_TITLE_LENGTH: Final = 200  # characters; a longer text is no title
 
 
@@ -25,11 +28,13 @@ class ExportItems(NamedTuple):
         titles: by the path of each secret, such as ``GitHub.password``.
         secrets: the paths of the passwords, notes, seeds and card numbers of an export.
         accounts: see `items.add_accounts_to_titles`.
+        names: the start of those titles, by the path of their item.
     """
 
     titles: Mapping[KeyPath, str]
     secrets: frozenset[KeyPath]
     accounts: Mapping[KeyPath, str]
+    names: Mapping[KeyPath, KeyPath]
 
 
 def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedField]) -> ExportItems:
@@ -48,12 +53,12 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
     for path in values:
         if fields.get(path, UNLABELLED_FIELD).secret:
             # In `items[3].fields[1].value`, the nearest list element is the field, and the item is the one around it.
-            field = _find_item(path[:-1])
-            marked[path] = _find_item(field[:-1])
+            field = find_element(path[:-1])
+            marked[path] = find_element(field[:-1])
         elif path and is_password_name(str(path[-1])):
-            passwords[path] = _find_item(path[:-1])
+            passwords[path] = find_element(path[:-1])
     if not (marked or passwords or any(map(_is_proton_pass, values))):
-        return ExportItems({}, frozenset(), {})
+        return ExportItems({}, frozenset(), {}, {})
 
     index = _ItemIndex(values)
     site_passwords = {path: item for path, item in passwords.items() if item and item in index.sites}
@@ -75,7 +80,43 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
             titles[path] = join_key_path((*item_names[item], label))
 
     accounts = {name: index.find_user_name(item) for item, name in item_names.items()}
-    return ExportItems(titles, frozenset(export_secrets), accounts)
+    return ExportItems(titles, frozenset(export_secrets), accounts, item_names)
+
+
+def title_other_secrets(
+    values: Mapping[KeyPath, str], items: ExportItems, secrets: Mapping[KeyPath, ExportSecret]
+) -> dict[KeyPath, str]:
+    """Name further secrets of an export after their items, without changing the titles that `find_items` gave."""
+    if not secrets:
+        return {}
+    index = _ItemIndex(values)
+    paths_by_item: dict[KeyPath, list[KeyPath]] = {}
+    for path, secret in secrets.items():
+        paths_by_item.setdefault(secret.item, []).append(path)
+
+    taken_names = {join_key_path(name).casefold() for name in items.names.values()}
+    taken_names |= {join_key_path(name[:1]).casefold() for name in items.names.values()}
+    taken_titles = {title.casefold() for title in items.titles.values()}
+    titles = {}
+    for item, paths in paths_by_item.items():
+        name = items.names.get(item)
+        if name is None and (new_name := index.name_items([item]).get(item)) is not None:
+            name = _claim_path(new_name, taken_names)
+        if name is None:
+            continue
+        for path in paths:
+            label = secrets[path].label
+            if label and len(label) <= _MAX_TITLE_LENGTH and not may_be_secret(label):
+                titles[path] = join_key_path(_claim_path((*name, label), taken_titles))
+    return titles
+
+
+def _claim_path(path: KeyPath, taken: set[str]) -> KeyPath:
+    """Reserve a path, with a number after it if it is taken."""
+    numbered = ((*path, number) for number in count(1))
+    free = next(each for each in chain([path], numbered) if join_key_path(each).casefold() not in taken)
+    taken.add(join_key_path(free).casefold())
+    return free
 
 
 class _ItemIndex:
@@ -93,7 +134,7 @@ class _ItemIndex:
         self._labels: dict[KeyPath, dict[KeyPath, str]] = {}  # by item, and then by the path of the value
 
         for path, text in values.items():
-            item = _find_item(path[:-1])
+            item = find_element(path[:-1])
             member = path[-1] if path else ""
             self._labels.setdefault(item, {})[path] = fold_label(member)
             if member in _TITLES and 0 < len(text) <= _MAX_TITLE_LENGTH:
@@ -123,7 +164,8 @@ class _ItemIndex:
         secrets = {}
         for item in items:
             labels = self._labels[item]
-            secret_labels = list_secret_labels(labels.values()) | {"privatekey"}
+            is_card = not CARD_LABELS.isdisjoint(labels.values())
+            secret_labels = _STANDARD_LABELS | ({"number", "code"} if is_card else set())
             for path, label in labels.items():
                 if self._values[path] and (label in secret_labels or path in passwords):
                     secrets[path] = item
@@ -152,9 +194,3 @@ def _find_proton_pass_seeds(values: Mapping[KeyPath, str]) -> dict[KeyPath, KeyP
 def _is_proton_pass(path: KeyPath) -> bool:
     """Whether this is ``vaults.ID.items[N]``, or lies below it."""
     return len(path) > 3 and (path[0], path[2]) == ("vaults", "items") and isinstance(path[3], int)
-
-
-def _find_item(path: KeyPath) -> KeyPath:
-    """The element of a list that holds this, or the document."""
-    end = next((end for end in range(len(path), 0, -1) if isinstance(path[end - 1], int)), 0)
-    return path[:end]

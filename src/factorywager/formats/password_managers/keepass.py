@@ -19,9 +19,10 @@ from factorywager.formats.found import FoundValue, ValueOrigin
 from factorywager.formats.names import redact_keys
 from factorywager.formats.nested import make_unique_paths
 
-from .items import add_accounts_to_titles, read_attachment
+from .items import add_accounts_to_titles, mark_exported, read_attachment
 from .keepass_placeholders import EntryFields, KeePassPlaceholders, UnresolvedError
 from .keepass_seeds import OTP_SETTING_FIELDS, convert_seed, is_seed
+from .metadata import is_metadata
 
 name = "keepass"
 
@@ -33,7 +34,6 @@ _SIGNATURE: Final = b"\x03\xd9\xa2\x9a\x67\xfb\x4b\xb5"  # 0x9AA2D903 0xB54BFB67
 
 _RECYCLED: Final = ValueOrigin("in the recycle bin", is_external=True)
 _OLD: Final = ValueOrigin("a previous version", is_external=True)
-_GROUP_NOTES: Final = ValueOrigin("the notes of a group", is_external=True)
 _EMPTY: Final = ValueOrigin("refers to an empty KeePass field", is_external=True)
 _RESOLVED: Final = "KeePass references and placeholders are replaced by their current values"
 _FORMER: Final = "former"
@@ -178,7 +178,7 @@ def _read_database(database: Any) -> Iterator[FoundValue]:
     yield from _read_titled_entries(recycled, _RECYCLED, content)
     for path, group in zip(make_unique_paths(group.findtext("Name") or "" for group in groups), groups, strict=True):
         if notes := group.findtext("Notes"):
-            yield FoundValue(join_key_path(("groups", *path, "Notes")), notes, origin=_GROUP_NOTES)
+            yield mark_exported(FoundValue(join_key_path(("groups", *path, "Notes")), notes))
 
 
 class _Content(NamedTuple):
@@ -219,14 +219,11 @@ def _read_current_values(
     protected_custom_labels = protected.difference(_STANDARD)
 
     for label, value in _list_filled_fields(entry):
-        secret: bool | None
+        field = FoundValue(join_key_path((*path, label)), value, origin=origin)
         if label in OTP_SETTING_FIELDS:
-            secret = False
-        elif _is_secret(label) or label in protected_custom_labels:
-            secret = True
-        else:
-            secret = None  # the field is judged by its name and its value
-        field = FoundValue(join_key_path((*path, label)), value, secret=secret, origin=origin)
+            field = field._replace(secret=False)
+        elif _is_secret(label, value) or label in protected_custom_labels:
+            field = mark_exported(field)
         # An entry with an origin is in the recycle bin. It is only reported, so its placeholders stay as they are.
         yield field if origin else _resolve(field, label, entry, content.placeholders)
 
@@ -250,8 +247,8 @@ def _read_former_values(path: KeyPath, element: Any, origin: ValueOrigin, conten
         for label, value in _list_filled_fields(_read_fields(version)):
             if value not in seen_values:
                 seen_values.add(value)
-                key = join_key_path((*path, _FORMER, number, label))
-                yield FoundValue(key, value, secret=_is_secret(label) or None, origin=origin)
+                field = FoundValue(join_key_path((*path, _FORMER, number, label)), value, origin=origin)
+                yield mark_exported(field) if _is_secret(label, value) else field
 
 
 def _list_filled_fields(entry: EntryFields) -> list[tuple[str, str]]:
@@ -266,14 +263,16 @@ def _resolve(found_value: FoundValue, label: str, entry: EntryFields, placeholde
     except UnresolvedError as error:
         return found_value._replace(origin=ValueOrigin(str(error), is_external=False))
     if not resolved.value:
-        return found_value._replace(origin=_EMPTY)
+        return found_value._replace(origin=_EMPTY, is_exported=False)
     if is_seed(label):
         return convert_seed(resolved, label, entry.fields, (entry.fields["Title"], entry.fields["UserName"]))
     return resolved if resolved.value == found_value.value else resolved._replace(remarks=(_RESOLVED,))
 
 
-def _is_secret(label: str) -> bool:
-    return label in ("Password", "Notes") or is_seed(label)
+def _is_secret(label: str, value: str) -> bool:
+    if label in (*OTP_SETTING_FIELDS, "TOTP Settings"):  # they become part of the seed's URL
+        return False
+    return not is_metadata(label, value, is_custom=True)
 
 
 def _read_fields(element: Any) -> EntryFields:

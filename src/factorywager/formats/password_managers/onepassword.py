@@ -16,7 +16,16 @@ from factorywager.formats.found import FoundValue, ValueOrigin
 from factorywager.formats.names import make_display_key
 from factorywager.formats.nested import get_dict, get_list, get_str, make_unique_paths
 
-from .items import MAX_ATTACHMENT_SIZE, add_accounts_to_titles, find_account, fold_label, mark_seed, read_attachment
+from .items import (
+    MAX_ATTACHMENT_SIZE,
+    add_accounts_to_titles,
+    find_account,
+    fold_label,
+    mark_exported,
+    mark_seed,
+    read_attachment,
+)
+from .metadata import is_metadata
 
 if TYPE_CHECKING:
     from zipfile import ZipFile
@@ -29,6 +38,10 @@ _MAX_EXPORT_SIZE: Final = 64 << 20
 _ACTIVE: Final = "active"
 _ARCHIVED: Final = "archived"
 _FORMER: Final = "former"
+_CONTROLS: Final = ("B", "C", "I")  # the buttons and checkboxes of a saved web form
+_KNOWN_DETAILS: Final = frozenset(
+    {"loginFields", "password", "notesPlain", "sections", "passwordHistory", "documentAttributes", "htmlForm"}
+)
 _OLD: Final = ValueOrigin("a previous password", is_external=True)
 
 
@@ -66,7 +79,7 @@ def _parse_items(document: Document) -> dict[str, list[Any]]:
     import json
 
     try:
-        root = json.loads(document.text, parse_int=str)
+        root = json.loads(document.text, parse_int=str, parse_float=str)
     except json.JSONDecodeError:
         raise CorruptError(f"{document.file}: export.data in this archive is not valid JSON") from None
     except RecursionError:
@@ -75,7 +88,8 @@ def _parse_items(document: Document) -> dict[str, list[Any]]:
     items: dict[str, list[Any]] = {_ACTIVE: []}
     for account in get_list(root, "accounts"):
         for vault in get_list(account, "vaults"):
-            for item in get_list(vault, "items"):
+            for element in get_list(vault, "items"):
+                item = get_dict(element, "item") or element  # early exports wrap each item
                 items.setdefault(get_str(item, "state") or _ACTIVE, []).append(item)
     return items
 
@@ -114,8 +128,14 @@ class _ItemReader:
                 raise CorruptError(
                     f"{self._document.file}: {make_display_key(key)} is not valid Unicode (unpaired surrogate)"
                 )
-            field = FoundValue(key, value, secret=secret or None, origin=_OLD if path[0] == _FORMER else origin)
-            yield mark_seed(field) if value in seeds else field
+            is_former = path[0] == _FORMER and isinstance(path[-1], int)
+            field = FoundValue(key, value, origin=_OLD if is_former else origin)
+            if value in seeds:
+                yield mark_seed(field)
+            elif secret or not is_metadata(str(path[-1]), value, is_custom=True):
+                yield mark_exported(field)
+            else:
+                yield field
 
     def _read_attachments(
         self, item: KeyPath, details: dict[str, Any], origin: ValueOrigin | None
@@ -194,6 +214,8 @@ def _list_values(details: dict[str, Any]) -> list[dict[str, Any]]:
 def _fields(details: dict[str, Any]) -> Iterator[tuple[KeyPath, str, bool]]:
     for field in get_list(details, "loginFields"):
         label = get_str(field, "designation") or get_str(field, "name") or get_str(field, "id") or "field"
+        if get_str(field, "fieldType") in _CONTROLS:
+            continue
         is_secret = label == "password" or get_str(field, "fieldType") == "P"
         yield from _value((label,), get_str(field, "value"), secret=is_secret)
     yield from _value(("password",), get_str(details, "password"), secret=True)
@@ -207,12 +229,25 @@ def _fields(details: dict[str, Any]) -> Iterator[tuple[KeyPath, str, bool]]:
                 # {"concealed": "…"}, {"string": "…"}; an SSH key and an address are dictionaries in turn
                 if isinstance(value, str):
                     yield from _value(path, value, secret=kind in ("concealed", "totp", "creditCardNumber"))
-                elif isinstance(value, dict):
-                    for part in value:
-                        yield from _value((*path, str(kind), part), get_str(value, part), secret=part == "privateKey")
+                elif kind != "file":
+                    yield from _nested_values((*path, str(kind)), value)
 
     for index, previous in enumerate(get_list(details, "passwordHistory")):
         yield from _value((_FORMER, index), get_str(previous, "value"), secret=True)
+    for member, value in details.items():
+        if member not in _KNOWN_DETAILS:
+            yield from _nested_values((member,), value)
+
+
+def _nested_values(path: KeyPath, root: Any) -> Iterator[tuple[KeyPath, str, bool]]:
+    stack = [(path, root)]
+    while stack:
+        path, node = stack.pop()
+        if isinstance(node, str):
+            yield from _value(path, node, secret=path[-1] == "privateKey")
+        elif isinstance(node, (dict, list)) and path[-2:] != ("sshKey", "metadata"):  # which is derived from the key
+            children: list[tuple[Any, Any]] = list(node.items() if isinstance(node, dict) else enumerate(node))
+            stack += [((*path, name), child) for name, child in reversed(children)]
 
 
 def _value(path: KeyPath, value: str, *, secret: bool = False) -> Iterator[tuple[KeyPath, str, bool]]:

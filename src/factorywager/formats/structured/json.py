@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
+from factorywager.formats.classification import judge_found_value
 from factorywager.formats.document import (
     Document,
     KeyPath,
@@ -30,7 +31,8 @@ from factorywager.formats.nested import (
     split_assignment,
 )
 from factorywager.formats.password_managers.items import add_accounts_to_titles
-from factorywager.formats.password_managers.json_items import find_items
+from factorywager.formats.password_managers.json_items import ExportItems, find_items, title_other_secrets
+from factorywager.formats.password_managers.nested_exports import ExportSecret, find_export_secrets, mark_export_secret
 
 from . import kube_manifests, terraform_state
 from .json_text import parse_json
@@ -61,8 +63,12 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return kube_manifests.read_values(read_scalars(Document(raw, file)))
 
 
-def read_leaves(document: Document) -> list[FoundValue]:
-    """Like `read`, but without `drop_unsafe_slots`; for formats that are JSON of a certain shape."""
+def read_leaves(document: Document, *, is_export: bool = False) -> list[FoundValue]:
+    """Like `read`, but without `drop_unsafe_slots`; for formats that are JSON of a certain shape.
+
+    Args:
+        is_export: see `find_export_secrets`.
+    """
     root, plain = parse_json(document)
     values = flatten_values(root, document)
     spans = group_by_key(_leaves(plain), lambda leaf: join_key_path(leaf.path))
@@ -70,7 +76,7 @@ def read_leaves(document: Document) -> list[FoundValue]:
     fields = find_field_labels(texts, find_true_paths(root))
     items = find_items(texts, fields)
 
-    found_values = []
+    found_by_path = {}
     for key, occurrences in spans.items():
         if key not in values:
             continue
@@ -86,20 +92,39 @@ def read_leaves(document: Document) -> list[FoundValue]:
         others = tuple(text for leaf in occurrences[:-1] if (text := _text(document, leaf)) != values[key])
         remarks = tuple(_remarks(document, occurrences))
         secret, title = last.path in items.secrets or field.secret, items.titles.get(last.path)
-        found_values.append(
-            FoundValue(
-                key=key,
-                value=values[key],
-                line=line,
-                slots=places,
-                remarks=remarks,
-                secret=secret,
-                label=beside,
-                overridden_values=others,
-                title=title,
-            )
+        found_by_path[last.path] = FoundValue(
+            key=key,
+            value=values[key],
+            line=line,
+            slots=places,
+            remarks=remarks,
+            secret=secret,
+            label=beside,
+            overridden_values=others,
+            title=title,
         )
-    return add_accounts_to_titles(found_values, items.accounts)
+
+    secrets = find_export_secrets(texts, fields, is_export=is_export)
+    found_by_path |= _mark_export(found_by_path, secrets, texts, items)
+    return add_accounts_to_titles(list(found_by_path.values()), items.accounts)
+
+
+def _mark_export(
+    found_by_path: Mapping[KeyPath, FoundValue],
+    secrets: Mapping[KeyPath, ExportSecret],
+    texts: Mapping[KeyPath, str],
+    items: ExportItems,
+) -> dict[KeyPath, FoundValue]:
+    """The secrets of an export, with titles."""
+    # A value that is a secret in any JSON file keeps the name that it has there, because programs refer to it.
+    others = {path: secret for path, secret in secrets.items() if not judge_found_value(found_by_path[path]).suspicion}
+    titles = title_other_secrets(texts, items, {path: others[path] for path in others if path not in items.titles})
+
+    marked = {}
+    for path in secrets:
+        found_value = found_by_path[path]
+        marked[path] = mark_export_secret(found_value, path)._replace(title=titles.get(path, found_value.title))
+    return marked
 
 
 def _text(document: Document, leaf: _Leaf) -> str:

@@ -21,6 +21,7 @@ from factorywager.formats.nested import (
     make_assignment_writer,
     split_assignment,
 )
+from factorywager.formats.password_managers.nested_exports import find_export_secrets, mark_export_secret
 
 from .toml_text import TomlWalk, describe_toml_error
 from .toml_writing import format_toml_value
@@ -49,9 +50,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
 
     found_values = []
     leaves = [leaf for leaf in TomlWalk(document.text).leaves() if not is_key_too_long(leaf.path)]
-    fields = find_field_labels(
-        {leaf.path: values.get(join_key_path(leaf.path), "") for leaf in leaves}, find_true_paths(root)
-    )
+    texts = {leaf.path: values.get(join_key_path(leaf.path), "") for leaf in leaves}
+    fields = find_field_labels(texts, find_true_paths(root))
+    exported = find_export_secrets(texts, fields)
 
     for leaf in leaves:
         key = join_key_path(leaf.path)
@@ -64,17 +65,16 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             field = fields.get(leaf.path, UNLABELLED_FIELD)
             line = document.line_number_at(leaf.begin)
             label = name or field.name or _find_variable(leaf.path)
-            found_values.append(
-                FoundValue(
-                    key=key,
-                    value=values[key],
-                    line=line,
-                    slots=(place,),
-                    remarks=remarks,
-                    secret=field.secret,
-                    label=label,
-                )
+            found_value = FoundValue(
+                key=key,
+                value=values[key],
+                line=line,
+                slots=(place,),
+                remarks=remarks,
+                secret=field.secret,
+                label=label,
             )
+            found_values.append(mark_export_secret(found_value, leaf.path) if leaf.path in exported else found_value)
 
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
