@@ -112,6 +112,11 @@ def test_import_recognizes_factorywager_load_as_a_loader(ada, call):
     assert ada.shell("python src/app.py").split() == [TOKEN, "3000"]
 
 
+def test_import_counts_a_script_that_exports_the_file_as_its_loader(ada):
+    write(ada, {**FILES, "src/app.py": "", "start.sh": "export $(grep -v '^#' .env | xargs)\n"})
+    assert "Found nothing that loads" not in ada.fw("import").err
+
+
 def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
     write(ada, {**FILES, ".env.production": f"API_TOKEN={OTHER}\nPORT=80\n"})
     bob = User(tmp_path / "bob")

@@ -17,10 +17,20 @@ _OTHER_FILE_OPTIONS: Final = ("-C", "-f", "--directory", "--file", "--makefile")
 
 def list_recipe_lines(arguments: Sequence[str], directory: str) -> list[str]:
     """Return the lines that the targets in make's arguments and their prerequisites run under no condition."""
-    texts = (read_source(os.path.join(directory, name)) for name in _FILE_NAMES)
-    text = remove_comments(next(filter(None, texts), "").replace("\r\n", "\n"))
+    text = read_makefile(directory)
     # If make loads a dotenv file, its values may win over those of a task.
-    if ".env" in text or any(word.startswith(_OTHER_FILE_OPTIONS) for word in arguments):
+    return [] if ".env" in text else follow_goals(arguments, text)
+
+
+def read_makefile(directory: str) -> str:
+    """Return the text of the file that make reads in a folder, without its comments."""
+    texts = (read_source(os.path.join(directory, name)) for name in _FILE_NAMES)
+    return remove_comments(next(filter(None, texts), "").replace("\r\n", "\n"))
+
+
+def follow_goals(arguments: Sequence[str], text: str) -> list[str]:
+    """Return the lines of `list_recipe_lines` for a makefile's text, whatever it loads."""
+    if any(word.startswith(_OTHER_FILE_OPTIONS) for word in arguments):
         return []
 
     rules = {}

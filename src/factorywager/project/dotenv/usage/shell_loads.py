@@ -1,0 +1,188 @@
+"""Find the lines of shell that load a dotenv file over the environment, such as ``. ./.env`` or ``export $(cat .env)``.
+
+The manifest's ``loaders`` do not say which file a script loads, and have no name for ``export $(…)``.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from typing import TYPE_CHECKING, Final
+
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.paths import format_path, get_current_directory, identify_path
+
+from .modes import add_lifecycle_scripts, find_scripts
+from .programs import find_runtime, strip_launchers
+from .source_files import read_source, remove_comments
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+
+_SHELL: Final = r"(?:ba|da|k|z)?sh"
+_SOURCING: Final = r"""(?m)(?:^|[;&|({"'@]|\b(?:then|do|cmd:|-c))[ \t-]*(?:source|\.) +([^;&\n]+)"""
+_PIPELINE: Final = r"""(?m)(?<![\w./-])(?:export|env|eval) +(?:[\w=-]+ +)*"?(?:\$+\(|`)([^\n;&]*)"""
+_OPERANDS: Final = {
+    "shell": (_SOURCING, _PIPELINE),
+    "docker-env-file": (r"""--env-file[="',\s]+(\S+)""",),
+}
+_COMPUTED: Final = r"""\A["']?[^\s"']*\$+(?:\w+|\{[^}]*\}|\(\w+\))["']?(?:\s|\Z)"""  # as in `. "$ENV_FILE"`
+_RESTORES: Final = r"(?s)\b(?:export -p|declare -[px]{2})\b.*\beval\b"
+_ONLY_NAMES: Final = r"s/=|\bcut\b|\bawk -F"
+_FILE_TEST: Final = r"(?:if +)?(?:\[\[? +-[efrs] +\S+ +\]\]?|test +-[efrs] +\S+)\s*(?:&&|;?\s*then)"
+_BRANCH: Final = r"\b(?:if|case|while|for|function|exit|exec)\b|\(\)\s*\{|\|\||\]\s*&&|<<"
+_PROGRAM: Final = rf"(?m)(?:^|[;&|]|\b(?:exec|then|source|{_SHELL}(?: -\w+)*) |(?<!\S)\. )(?=[ \t]*([\w./-]+))"
+_MAX_SCRIPTS: Final = 20
+
+
+class Script(NamedTuple):
+    """Code for a shell, without its comments, and its name in messages."""
+
+    title: str
+    text: str
+
+
+class ShellLoad(NamedTuple):
+    """One line that loads a file.
+
+    Attributes:
+        is_sourced: whether the shell expands the file's values, unlike with ``export $(…)``.
+        before, after: the rest of the script.
+    """
+
+    title: str
+    is_sourced: bool
+    before: str
+    after: str
+
+
+def find_started_load(layout: DotenvLayout, argv: Sequence[str], name: str) -> ShellLoad | None:
+    """Return the line with which a command's own scripts set a variable from the base file."""
+    file = layout.find_base_file(name)
+    scripts = _list_started_scripts(layout, tuple(argv))
+    if file is None or not scripts or any(_may_load_profile(layout, script.text) for script in scripts):
+        return None
+    return next((load for script in scripts for load in _list_loads(script, file, name)), None)
+
+
+def find_certain_load(layout: DotenvLayout, command: Sequence[str], name: str) -> ShellLoad | None:
+    """Like `find_started_load`, if the command is the script itself, which always loads the value and then uses it."""
+    path = command[1] if re.fullmatch(_SHELL, os.path.basename(command[0])) and len(command) > 1 else command[0]
+    load = find_started_load(layout, command, name)
+    if load is None or load.title != format_path(os.path.abspath(path)):
+        return None
+    if identify_path(get_current_directory()) != identify_path(layout.table.directory):
+        return None
+
+    # Only a test for the file itself may come first, and a change to the script's own folder.
+    before = re.sub(_FILE_TEST, "", load.before)
+    before = re.sub(r"(?m)^cd .*dirname.*", "", before)
+    if re.search(rf"{_BRANCH}|\bcd\b", before) or before.count("(") > before.count(")"):
+        return None
+    if re.search(rf"\b{name}=|\bunset\b|\b(?:fw|factorywager) ", load.after):
+        return None
+
+    steps = [
+        strip_launchers(step.removeprefix("exec ").split()) for step in load.after.splitlines() if step[:1].strip()
+    ]
+    starts_app = any(step and (find_runtime(step[0]) or step == ["npm", "start"]) for step in steps)
+    return load if starts_app or re.search(rf"\$\{{?{name}\b", load.after) else None
+
+
+def may_load_base_files(layout: DotenvLayout, argv: Sequence[str], loader: str) -> bool:
+    """Return false only if each use of a loader names another file than the base files, or restores the environment."""
+    if loader not in _OPERANDS or not argv or any(word in ("direnv", "mise") for word in argv):
+        return True
+    texts = [script.text for script in _list_started_scripts(layout, tuple(argv))]
+    texts += _read_texts_with_dotenv(layout)
+    base_paths = [file.path for file in layout.imported if file.mode is None]
+
+    is_found = False
+    for text in texts:
+        for operand in (operand for pattern in _OPERANDS[loader] for operand in re.findall(pattern, text)):
+            may_be_base = any(_is_named(path, operand) for path in base_paths) or re.match(_COMPUTED, operand)
+            if may_be_base and not (loader == "shell" and re.search(_RESTORES, text)):
+                return True
+            is_found = is_found or "env" in operand
+    return not is_found
+
+
+@lru_cache(maxsize=1)
+def _read_texts_with_dotenv(layout: DotenvLayout) -> list[str]:
+    from .mode_files import list_sources
+
+    paths = list_sources(layout.table.directory, layout.search_root)
+    return [remove_comments(text) for text in map(read_source, paths) if ".env" in text]
+
+
+def _may_load_profile(layout: DotenvLayout, text: str) -> bool:
+    from .mode_files import is_mentioned
+
+    return any(os.path.basename(file.path) in text or is_mentioned(file.mode or "", text) for file in layout.selected)
+
+
+def _list_loads(script: Script, file: DotenvFile, name: str) -> Iterator[ShellLoad]:
+    text = script.text
+    if os.path.basename(file.path) not in text or re.search(_RESTORES, text):
+        return
+    for pattern in (_SOURCING, _PIPELINE):
+        for match in re.finditer(pattern, text):
+            if _is_own_file(file, match[1]) and _selects(match[1], name):
+                is_sourced = pattern == _SOURCING or match[0].startswith("eval")
+                yield ShellLoad(script.title, is_sourced, text[: match.start()], text[match.end() :])
+
+
+def _is_named(path: str, text: str) -> bool:
+    return re.search(rf"(?<![\w.]){re.escape(os.path.basename(path))}(?![\w.$-])", text) is not None
+
+
+def _is_own_file(file: DotenvFile, operand: str) -> bool:
+    """Whether a command names this file, and not one such as ``db/.env``. A folder with a variable may be its own."""
+    pattern = rf"""([^\s"'(<|]*/|(?<![\w.])){re.escape(os.path.basename(file.path))}(?![\w.$-])"""
+    folders = re.findall(pattern, operand)
+    own = os.path.dirname(file.path)
+    return any(
+        not folder.strip("./") or re.search("[$)]", folder) or os.path.abspath(folder) == own for folder in folders
+    )
+
+
+def _selects(pipeline: str, name: str) -> bool:
+    """Whether a variable's value passes filters such as ``grep DB_`` or ``grep -v PORT``."""
+    if re.search(_ONLY_NAMES, pipeline):
+        return False
+    if not re.search(r"\b(?:e?grep|sed|awk)\b", pipeline):
+        return True
+    words = re.findall(r"(?<![\w$-])[A-Z][A-Z0-9_]+(?![\w-])", pipeline)
+    is_inverted = re.search(r" -[a-zA-Z]*v", pipeline) is not None
+    return not words or any(word in name for word in words) != is_inverted
+
+
+@lru_cache(maxsize=1)  # each of a profile's variables asks, and a new layout reads the files again
+def _list_started_scripts(_layout: DotenvLayout, argv: tuple[str, ...]) -> list[Script]:
+    """Return the command line, its package scripts or recipes, and the shell scripts that those name."""
+    if not argv or find_runtime(os.path.basename(argv[0])):
+        return []
+    directory = get_current_directory()
+    scripts = [Script("the command", "\n".join(argv) if "-c" in argv else " ".join(argv))]
+    scripts += [Script("package.json", text) for text in find_scripts(add_lifecycle_scripts(argv), directory)]
+    if os.path.basename(argv[0]) == "make":
+        from .make_recipes import follow_goals, read_makefile
+
+        scripts += [Script("the makefile", line) for line in follow_goals(argv[1:], read_makefile(directory))]
+
+    seen = set()
+    for script in scripts:  # the list grows
+        for word in re.findall(_PROGRAM, script.text):
+            path = os.path.abspath(word)
+            if path not in seen and len(scripts) < _MAX_SCRIPTS and (text := _read_shell_script(path)):
+                scripts.append(Script(format_path(path), text))
+            seen.add(path)
+    return scripts
+
+
+def _read_shell_script(path: str) -> str:
+    text = read_source(identify_path(path)) if os.path.isfile(path) else ""
+    is_shell = path.endswith((".sh", ".bash")) or re.match(rf"#!.*\b{_SHELL}\b", text)
+    return remove_comments(text) if is_shell else ""

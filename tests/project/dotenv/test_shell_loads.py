@@ -1,0 +1,102 @@
+"""A script that loads `.env` does not silently mix development's settings with a profile's secrets."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+
+import pytest
+
+from factorywager.errors import ConflictError
+
+from .checkout import PRODUCTION, PYTHON, Checkout
+
+REFUSED, WARNED, SILENT = "refused", "warned", "silent"
+
+_FILES = {".env": "DB_HOST=localhost", ".env.production": "DB_HOST=db.example.com"}
+_EXPORT = "export $(grep -v '^#' .env | xargs)"
+
+
+def _judge(shop: Checkout, command: str) -> str:
+    try:
+        return WARNED if shop.deliver(command, profiles="production").messages else SILENT
+    except ConflictError:
+        return REFUSED
+
+
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        (f"{_EXPORT}\nexec node app.js", REFUSED),
+        (f'cd "$(dirname "$0")"\nif [ -f .env ]; then\n  {_EXPORT}\nfi\npsql -h "$DB_HOST"', REFUSED),
+        ("[ -f .env ] && export `cat .env`\nnpm start", REFUSED),
+        ("set -a; . ./.env; set +a\npython app.py", REFUSED),
+        ("export $(grep ^DB_ .env)\nnode app.js", REFUSED),
+        (f"{_EXPORT}\n./upload", WARNED),
+        (f'if [ -z "$DB_HOST" ]; then\n{_EXPORT}\nfi\nnode app.js', WARNED),
+        (f"{_EXPORT}\nDB_HOST=other node app.js", WARNED),
+        ("env $(cat .env | xargs) node app.js", WARNED),
+        (f"# {_EXPORT}\nnode app.js", SILENT),
+        ("export $(grep API_KEY .env)\nnode app.js", SILENT),
+        ("export $(grep -v DB_HOST .env)\nnode app.js", SILENT),
+        ("export $(sed 's/=.*//' .env)\nnode app.js", SILENT),
+        ("export $(cat db/.env)\nnode app.js", SILENT),
+        ("export $(cat .env .env.production)\nnode app.js", SILENT),
+        (f'{_EXPORT}\n. "./.env.$STAGE"\nnode app.js', SILENT),
+    ],
+)
+def test_a_typed_script_is_refused_only_if_it_certainly_uses_the_wrong_value(shop: Checkout, script, expected) -> None:
+    shop.add({**_FILES, "start.sh": script}, toml=PRODUCTION)
+    assert _judge(shop, "./start.sh") == expected
+    assert _judge(shop, "bash start.sh") == expected
+    assert shop.deliver("./start.sh").messages == []
+
+
+@pytest.mark.parametrize(
+    ("command", "expected"),
+    [
+        *((command, WARNED) for command in ("npm start", "npm run inline", "make serve", "bin/deploy")),
+        *((command, SILENT) for command in ("npm run other", "make other", "node app.js", "cat start.sh")),
+    ],
+)
+def test_a_command_that_starts_such_a_script_is_warned(shop: Checkout, command, expected) -> None:
+    files = {
+        "start.sh": f"{_EXPORT}\nnode app.js",
+        "bin/deploy": "#!/usr/bin/env bash\n./start.sh",
+        "package.json": '{"scripts": {"start": "./start.sh", "inline": "export $(cat .env) && vite", "other": "vite"}}',
+        "Makefile": "serve:\n\texport $$(xargs < .env); ./app\nother:\n\t./app",
+    }
+    shop.add({**_FILES, **files}, toml=PRODUCTION)
+    assert _judge(shop, command) == expected
+
+
+@pytest.mark.external
+@pytest.mark.posix("a shell")
+@pytest.mark.parametrize("loaders", ["", "shell"])
+def test_the_hint_gives_the_script_the_profiles_value(shop: Checkout, loaders) -> None:
+    shop.add({**_FILES, "start.sh": f"{_EXPORT}\necho $DB_HOST"}, loaders, toml=PRODUCTION)
+    with pytest.raises(ConflictError) as caught:
+        shop.deliver("sh start.sh", profiles="production")
+    line = re.findall("`(.*)`", str(caught.value.hint))[0]
+    shop.write({"start.sh": f"{line}\necho $DB_HOST"})
+
+    delivered = shop.deliver("sh start.sh", profiles="production")
+    assert delivered.messages == []
+    assert subprocess.check_output(["/bin/sh", "start.sh"], env=delivered.environment) == b"db.example.com\n"
+
+
+@pytest.mark.parametrize(
+    ("loader", "script", "expected"),
+    [
+        ("shell", "set -a; . ./.env.prod.db; set +a", SILENT),
+        ("shell", 'source "$ROOT/.env.prod.db"', SILENT),
+        ("shell", ". ./.env.prod.db\n. ./.env", WARNED),
+        ("shell", '. ./.env.prod.db\n. "$ENV_FILE"', WARNED),
+        ("shell", "true", WARNED),
+        ("docker-env-file", "docker run --env-file .env.prod.db postgres", SILENT),
+        ("docker-env-file", "docker run --env-file=.env app", WARNED),
+    ],
+)
+def test_a_loader_of_another_file_is_not_blamed_for_dotenv(shop: Checkout, loader, script, expected) -> None:
+    shop.add({**_FILES, "db.sh": script}, f"{PYTHON} {loader}", toml=PRODUCTION)
+    assert _judge(shop, "./db.sh") == expected
