@@ -88,6 +88,12 @@ def parse_mode(name: str) -> str | None:
     return None if is_example(name) else parse_profile(name)
 
 
+def is_part_file(path: str) -> bool:
+    """Whether a file such as ``.env.prod.db`` has the variables of only one service, unlike ``.env.prod.local``."""
+    name = os.path.basename(path).removesuffix(LOCAL_SUFFIX)
+    return name.startswith(".env.") and name.count(".") > 2
+
+
 def find_file_mode(table: DotenvTable, path: str) -> str | None:
     """The profile that a project's file belongs to: the one that its manifest records, or else `parse_mode`.
 
