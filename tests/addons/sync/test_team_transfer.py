@@ -137,6 +137,7 @@ def test_team_deletion_needs_the_name_and_prune_option_and_a_teammates_push_does
     bob.fw("allow")
     assert bob.transfer("push") == {}
     output = bob.fw("team pull").err
+    assert "--prune --force" not in " ".join(output.split())
     assert bob.read("vault", "api-token") == OLD
     bob.follow(output)
     assert b"api-token" not in bob.fw("list --all --json").out
