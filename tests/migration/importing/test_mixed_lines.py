@@ -44,6 +44,13 @@ def test_a_built_line_without_a_password_is_a_setting(shop: ImportProject, value
     assert "no problems" in shop.fw("check").unwrapped
 
 
+@pytest.mark.parametrize(("default", "status"), [("app", 0), ("shop-events", 0), ("hunter2", 20), (OTHER, 20)])
+def test_a_default_that_is_a_plain_word_is_a_setting_whatever_its_name_is(shop: ImportProject, default, status):
+    write(shop, {**PLAIN_DOTENV, ".env": f"{LINES}LOG_KEY=${{LOG:-{default}}}\n"})
+    shop.fw("import", status=status)
+    assert ("LOG_KEY" in shop.fw("check").unwrapped) == bool(status)
+
+
 @pytest.mark.parametrize(
     ("file", "text", "is_named"),
     [
