@@ -107,6 +107,15 @@ def test_set_and_edit_add_a_new_variable_to_the_team_file_if_confirmed(alice, bo
     assert read_value(bob, "NEW_KEY") == NEW
 
 
+@pytest.mark.smoke
+def test_a_value_that_run_would_reject_is_warned_of_once_and_before_the_question(alice, bob):
+    (alice.directory / "package.json").write_text('{"dependencies": {"next": "15"}}')
+    alice.fw("import")
+    screen = answer(alice, "set API_KEY", REPLACE, "y", value="pa$&word-7Qx2")
+    assert screen.count("`fw run` will fail") == 1
+    assert screen.index("`fw run` will fail") < screen.index("for the team (")
+
+
 def test_answering_mine_keeps_a_new_variable_out_of_the_team_file(alice, bob):
     assert "for you only" in answer(alice, "set NEW_KEY", ADD, "mine")
     assert read_value(alice, "NEW_KEY") == NEW

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from factorywager.cli.project import current
@@ -14,17 +14,17 @@ from factorywager.project.dotenv.grouping import VariableWarning, group_warnings
 from factorywager.project.hints import HintBuilder, format_project_command
 from factorywager.project.inventory import take_inventory
 from factorywager.project.manifest.conversion import accepts_any_text, is_delivered_as_stored
-from factorywager.project.outcome import ValueStatus, wipe_outcomes
+from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.project.resolver import Resolver
 
+from .naming import find_project, list_declarations
 from .remaining_values import advise_removal, is_place_of, make_reported_entries, make_reported_variables
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
-    from factorywager.model import Ref
+    from factorywager.model import Ref, Secret
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.inventory import Inventory, ValueLocation
-    from factorywager.project.outcome import ValueOutcome
     from factorywager.project.project import Project
 
 _REASON: Final = "checked after a change"
@@ -69,6 +69,48 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
                 _try_delivery(session, resolver, {name: outcomes[name] for name in needed if not problems[name]})
         finally:
             wipe_outcomes(outcomes)
+
+
+def warn_if_undeliverable(session: Session, ref: Ref, value: Secret) -> None:
+    """Say that `run` would reject a value that is not stored yet, before the user decides to share it."""
+    from factorywager.project.dotenv.delivery.dry_run import try_delivery
+
+    project = find_project(session, ref.service)
+    if project is None:
+        return
+    outcomes = {
+        declaration.variable: ValueOutcome(declaration, ValueStatus.RESOLVED, value)
+        for declaration in list_declarations(session, ref)
+        if is_delivered_as_stored(declaration)
+    }
+    operations = session.operations.declared().unprompted().internally(_REASON)
+    operations.interactive = False
+
+    with (
+        suppress(FactoryWagerError),  # `check_written` reports it
+        closing(current.create_resolver(session, project)) as usual,
+        closing(usual.with_operations(Resolver, operations)) as resolver,
+    ):
+        # A line that is still a sample gets another form once the value is stored.
+        linked = {name: outcomes[name] for name in outcomes if _has_stored_line(resolver, name)}
+        _warn_of_failure(session, session.run(try_delivery(resolver, linked, [])))
+
+
+def _has_stored_line(resolver: Resolver, name: str) -> bool:
+    layout = resolver.dotenv.layout_by_variable.get(name)
+    line = None if layout is None else layout.find_line(name)
+    return line is not None and line.refers_to_store
+
+
+def _warn_of_failure(session: Session, error: FactoryWagerError | None) -> None:
+    reported = session.get_cached(_make_reported_failures)
+    if error is not None and error.message not in reported:
+        reported.add(error.message)
+        session.output.warning(f"`fw run` will fail, because {join_hint(error)}")
+
+
+def _make_reported_failures(_: Session) -> set[str]:
+    return set()
 
 
 def _take_inventory(session: Session, resolver: Resolver, names: Collection[str]) -> Inventory:
@@ -228,8 +270,7 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
 
     warnings: list[str] = []
     error = session.run(try_delivery(resolver, outcomes, warnings))
-    if error is not None:
-        session.output.warning(f"`fw run` will fail, because {join_hint(error)}")
+    _warn_of_failure(session, error)
     unrelated: list[str] = []
     if warnings:
         session.run(try_delivery(resolver, {}, unrelated))
