@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import UnavailableError
 from factorywager.system.files.key_files import is_descriptor_path
-from factorywager.system.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
+from factorywager.system.timers import AUTO, ScheduledCommand, format_schtasks_command, has_scheduler, is_installed
 
 from .results import Result
 from .vault import current as current_vault
@@ -66,7 +66,7 @@ def install(
         step = f"the timer starts at your next login; to start it now, run {unload}{load}"
     elif kind == "task-scheduler" and is_available:
         path = timer.install_task(dry_run=options.dry_run)
-        text = f'schtasks /create /tn {timer.name} /xml "{path}" /f'
+        text = format_schtasks_command(f'/create /tn {timer.name} /xml "{path}" /f')
         step = "run the `schtasks` command above to start the timer"
     else:
         definition = timer.render(kind)
