@@ -165,3 +165,12 @@ def test_opentelemetry_keeps_its_scope_and_attribute_names() -> None:
     (logs,) = json.loads(FORMATTERS["otlp"](event(), "laptop"))["resourceLogs"][0]["scopeLogs"]
     assert logs["scope"] == {"name": "factorywager.audit"}
     assert {each["key"] for each in logs["logRecords"][0]["attributes"]} >= {"factorywager.entries"}
+
+
+@pytest.mark.parametrize("form", FORMATTERS)
+@pytest.mark.parametrize("control", ["\x1b[2J", "\x07", "\r", "\x9b", "\u202e"])
+def test_no_format_writes_a_control_character_of_a_name(form: str, control: str) -> None:
+    sent = event(name=f"a{control}b")
+    sent.record.members["of"]["service"] = f"c{control}d"
+    sent = sent._replace(who={**sent.who, "program": f"/usr/bin/e{control}f"})
+    assert control not in FORMATTERS[form](sent, "laptop").decode()

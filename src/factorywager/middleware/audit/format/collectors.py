@@ -12,6 +12,7 @@ from types import MappingProxyType
 from typing import Any, Final, TypeAlias
 
 from factorywager.model.operation import Verb
+from factorywager.model.ref import escape_text
 
 from .event import AuditEvent
 
@@ -42,10 +43,15 @@ def _format_time(event: AuditEvent) -> str:
     return f"{moment.isoformat()}.{event.record.time % 1_000_000:06d}Z"
 
 
+def _escape_controls(text: str) -> str:
+    """Escape what a terminal would act on, except for newlines, which each format handles in its own way."""
+    return "\n".join(map(escape_text, text.split("\n")))
+
+
 def _describe_event(event: AuditEvent, size: int = _MAX_MESSAGE) -> str:
     """The event as a sentence of at most ``size`` bytes; only the names of service and entries are shortened."""
-    target = "/".join(part for part in (event.service, ", ".join(event.names)) if part)
-    others = (event.record.op, event.outcome, f"({event.program})")
+    target = _escape_controls("/".join(part for part in (event.service, ", ".join(event.names)) if part))
+    others = (event.record.op, event.outcome, _escape_controls(f"({event.program})"))
     target = _truncate(target, size - sum(len(part.encode()) + 1 for part in others))
     return " ".join(part for part in (event.record.op, target, *others[1:]) if part)
 
@@ -67,7 +73,7 @@ def syslog(event: AuditEvent, host: str) -> bytes:
         "log": event.log,
         "seq": event.record.number,
         "end": event.outcome,
-        "service": _truncate(event.service, _MAX_SERVICE),
+        "service": _truncate(_escape_controls(event.service), _MAX_SERVICE),
     }
     data = "".join(f' {name}="{_escape_syslog(str(value))}"' for name, value in fields.items() if value != "")
     # facility 13 is "log audit"; 32473 is the enterprise number that RFC 5612 reserves for what has none of its own
@@ -90,14 +96,14 @@ def cef(event: AuditEvent, host: str) -> bytes:
         "rt": event.record.time // 1000,
         "externalId": f"{event.log}-{event.record.number}",
         "outcome": event.outcome,
-        "dhost": host,
+        "dhost": _escape_controls(host),
         "suid": event.who.get("uid", ""),
-        "sproc": event.program,
+        "sproc": _escape_controls(event.program),
         "spid": event.who.get("pid", ""),
         "cs1Label": "service",
-        "cs1": event.service,
+        "cs1": _escape_controls(event.service),
         "cs2Label": "entries",
-        "cs2": _truncate(", ".join(event.names), _MAX_CEF_STRING),
+        "cs2": _truncate(_escape_controls(", ".join(event.names)), _MAX_CEF_STRING),
     }
 
     escaped = {name: _escape_cef(str(value)) for name, value in fields.items() if value != ""}
@@ -108,7 +114,7 @@ def cef(event: AuditEvent, host: str) -> bytes:
 
 
 def _escape_cef(text: str) -> str:
-    return text.replace("\\", "\\\\").replace("=", "\\=").replace("\r", "\\r").replace("\n", "\\n")
+    return text.replace("\\", "\\\\").replace("=", "\\=").replace("\n", "\\n")
 
 
 def journal(event: AuditEvent, host: str) -> bytes:
@@ -132,7 +138,7 @@ def journal(event: AuditEvent, host: str) -> bytes:
 
 
 def _field(name: str, value: str) -> bytes:
-    raw = value.encode()
+    raw = _escape_controls(value).encode()
     if b"\n" in raw:
         return b"%b\n%b%b\n" % (name.encode(), len(raw).to_bytes(8, "little"), raw)
     return b"%b=%b\n" % (name.encode(), raw)
