@@ -91,3 +91,7 @@ def test_pgpass_format_is_detected_from_content_under_a_nonstandard_file_name() 
 
     raw = (Path(__file__).parent.with_name("samples") / "pgpass-1").read_bytes()
     assert detect_format(raw, "passwords").name == "pgpass"
+
+
+def test_indented_comment_in_pgpass_is_skipped() -> None:
+    assert by_name("pgpass").read_values(b"  # staging: old\nh:1:d:u:p\n", ".pgpass", {}) == {"h:1:d:u": "p"}

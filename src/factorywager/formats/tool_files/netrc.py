@@ -34,6 +34,7 @@ _LONE_RETURN: Final = re.compile(r"\r(?!\n)")
 _REST_OF_LINE: Final = re.compile(r"[^\n]*\n?")
 _SAFE: Final = re.compile(r"[^\s\"#\\][^\s\"\\]*")
 _FIELDS: Final = {"login": "login", "user": "login", "account": "account", "password": "password"}
+_SETTINGS: Final = ("port", "protocol")  # of git's and Emacs's readers; curl skips them
 _ENTRIES: Final = ("machine", "default", "macdef")
 
 
@@ -167,10 +168,11 @@ def _entries(document: Document) -> Iterator[_Entry]:
                     tokens.skip_macro(host)
         elif entry is not None and token.text in _FIELDS:
             entry.fields[_FIELDS[token.text]] = tokens.after(token)
+        elif entry is not None and token.text in _SETTINGS:
+            tokens.after(token)
         else:
-            document.reject(
-                token.begin, "unknown netrc keyword", "check for an unclosed quote, or a value with an unquoted space"
-            )
+            hint = "quote a value that contains a space, or remove the keyword"
+            document.reject(token.begin, "unknown netrc keyword", hint)
     if entry is not None:
         yield entry
 

@@ -90,8 +90,13 @@ def _lines(document: Document) -> Iterator[_Line]:
         if not text.strip() or text.startswith("#"):
             continue
         fields = _ACCOUNT.fullmatch(text)
+        # To libpq, an indented comment is a line that matches no host.
+        if fields is None and text.lstrip().startswith("#"):
+            continue
         if fields is None:
             hint = "escape each colon or backslash inside a field with a backslash"
+            if text.count(":") < 4:
+                hint = "add the missing fields, or start the line with #"
             document.reject(line.start(), "expected host:port:database:user:password", hint)
         begin, end = (line.start() + offset for offset in fields.span("password"))
         yield _Line(fields["account"], _ESCAPE.sub(r"\1", fields["password"]), begin, end)
