@@ -120,3 +120,10 @@ def test_a_tool_s_own_dotenv_file_is_not_taken_for_a_project(command: CommandLin
     assert checkout.endswith("fw import")
     run_line(command, tool)
     assert run_line(command, "fw run --env-file ~/.gemini/.env -- printenv GEMINI_API_KEY").stdout == f"{VALUE}\n"
+
+
+def test_step_for_a_browser_export_stores_its_passwords(command: CommandLine, laptop: Path) -> None:
+    write_file(laptop / "Downloads/Chrome Passwords.csv", f"name,url,username,password\nBank,,ada,{VALUE}")
+    (line,) = list_commands(command)
+    run_line(command, line)
+    assert command.fw("get --service my.logins bank.password").text == f"{VALUE}\n"

@@ -30,6 +30,7 @@ from .findings import Exposure, ExposureFix
 
 _DRY_RUN_TIMEOUT: Final = 5.0  # for the dry runs of imports; later projects get their command without one
 _INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl", "terraform", "pip", "uv"})
+_EXPORT_FORMATS: Final = ("csv", "bitwarden", "authenticator")
 
 _RETRY: Final = "Run `fw checkup` again after you have changed that."
 _RUN_NPM: Final = "Then use `fw run npm …` whenever npm needs the token."
@@ -186,6 +187,11 @@ class _Adviser:
 
     def _fix_login(self, exposure: Exposure) -> ExposureFix:
         tool, path = exposure.tool or "", exposure.files[0]
+        recognized = registry.recognize(path)
+        if exposure.kind == "login" and recognized is not None and recognized.name in _EXPORT_FORMATS:
+            migrate = f"fw secret migrate {quote_path(path)} --secrets --service my.logins{self._store}"
+            return _make_manual(f"Run `{migrate}`. If that skips nothing that you need, delete the file.")
+
         manual_steps = _BY_TOOL.get(tool, _GENERIC_STEPS)
         command, environment = f"fw integrate {tool}{self._store}", dict(os.environ)
         if tool == "npm" and not exposure.is_in_use and path.endswith(".npmrc") and sys.platform != "win32":
