@@ -41,6 +41,15 @@ def find_userinfo(text: str) -> tuple[int, int] | None:
     return None if match is None else match.span()
 
 
+def decodes_as_utf8(text: str) -> bool:
+    """Whether percent-decoding keeps every byte of a URL. It replaces the ``%b7`` of ``a%b7``, which is not UTF-8."""
+    try:
+        unquote(text, errors="strict")
+    except UnicodeDecodeError:
+        return False
+    return True
+
+
 def parse_login(text: str) -> Login:
     """The login in a URL; any other text is a password."""
     span = find_userinfo(text)

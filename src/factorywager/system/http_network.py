@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from typing import Final, NamedTuple
-from urllib.parse import unquote, urlsplit
+from urllib.parse import unquote_to_bytes, urlsplit
 
 from factorywager.errors import ArgumentValueError
 
@@ -95,8 +95,8 @@ def parse_proxy_url(url: str, variable: str) -> Proxy:
 
     login = None
     if parts.username is not None:
-        credentials = f"{unquote(parts.username)}:{unquote(parts.password or '')}"
-        login = f"Basic {b64encode(credentials.encode()).decode()}"
+        credentials = unquote_to_bytes(f"{parts.username}:{parts.password or ''}")
+        login = f"Basic {b64encode(credentials).decode()}"
     return Proxy(host, port, login, variable)
 
 

@@ -113,3 +113,11 @@ def test_mariadb_reads_an_option_file(password: str, tmp_path: Path) -> None:
     }
     with pytest.raises(ArgumentValueError):
         EXPORTS["option-file"].write({"A": "postgresql://u:p@h/d"})
+
+
+@pytest.mark.parametrize(
+    ("form", "scheme"), [("netrc", "https"), ("service-file", "postgresql"), ("option-file", "mysql")]
+)
+def test_password_with_bytes_that_are_not_utf8_is_rejected(form: str, scheme: str) -> None:
+    with pytest.raises(ArgumentValueError, match="not UTF-8"):
+        EXPORTS[form].write({"A": f"{scheme}://bob:p%E4ss@h.example/"})

@@ -14,6 +14,7 @@ from urllib.parse import quote, unquote
 
 from factorywager.addons.integrations.helpers.git import normalize_account
 from factorywager.addons.integrations.passwords import Passwords
+from factorywager.detection.login import decodes_as_utf8
 from factorywager.flow import Flow
 from factorywager.model.home import user_home
 from factorywager.model.reference import SCHEME
@@ -52,6 +53,9 @@ def strip_passwords(
         scheme, user, password, host, rest = url.groups()
         # The secret of `TOKEN:x-oauth-basic@host` is its user, which would become the name of an entry.
         if not normalize_account(user, password)[0]:
+            return url[0]
+        # The tool gets a password from `keyring` as text, which cannot hold other bytes.
+        if not decodes_as_utf8(f"{user}:{password}"):
             return url[0]
         # The tool would ask for another spelling of the host.
         if host != host.lower() or scheme.rstrip("/") + host.rpartition(":")[2] in default_ports:
