@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
@@ -13,6 +14,8 @@ from .git import parse_blobs, run_git
 
 _MAX_COMMITS: Final = 10_000  # that are searched, so that a large repository takes under a second
 _BLOB_IDS: Final = slice(2, 4)  # in a line of `git log --raw`: the file before and after
+_MAX_REVERTS: Final = 20  # the latest ones of a file; each takes three git calls
+_REVERTS: Final = "This reverts commit "  # as git-revert(1) writes it, in every language
 
 
 def read_unmerged_versions(top: str, paths: Sequence[str]) -> dict[bytes, Branch]:
@@ -50,6 +53,29 @@ def read_past_versions(top: str, revisions: Sequence[str], paths: Sequence[str])
     blobs = [blob for row in rows for blob in row[_BLOB_IDS]]
     latest = [f"{revision}:{path}" for revision in revisions for path in relative]  # a merge lists no changes
     return list(_read_blobs(top, dict.fromkeys([*blobs, *latest])).values())
+
+
+def read_reverts(top: str, path: str) -> list[tuple[bytes, bytes, bytes]] | None:
+    """Return a file before and after each commit that this branch has reverted, and after the revert.
+
+    The result is ``None`` if git cannot tell.
+    """
+    relative = make_relative_path(path, top).replace(os.sep, "/")
+    commits = run_git(top, "rev-list", "--no-merges", f"--max-count={_MAX_COMMITS}", "HEAD")
+    log = ("--literal-pathspecs", "log", "--no-walk", "--stdin", "--no-show-signature", "-z", "--format=%H %B")
+    output = run_git(top, *log, f"--grep={_REVERTS}", "--", relative, stdin=commits) if commits else None
+    if output is None:
+        return None
+
+    reverts = []
+    for message in os.fsdecode(output).split("\0")[:_MAX_REVERTS]:
+        revert = message.partition(" ")[0]
+        for target in re.findall(f"{_REVERTS}([0-9a-f]+)", message)[:_MAX_REVERTS]:
+            revisions = (f"{target}^", target, revert)
+            before, after, result = (run_git(top, "cat-file", "blob", f"{each}:{relative}") for each in revisions)
+            if before and after and result:
+                reverts.append((before, after, result))
+    return reverts
 
 
 def list_other_worktrees(top: str) -> list[str]:

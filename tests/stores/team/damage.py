@@ -7,6 +7,10 @@ from factorywager.flow import blocking
 from .conftest import Member
 
 
+def is_separator(row: bytes) -> bool:
+    return b'"at":""' in row
+
+
 def cut(row: bytes) -> bytes:
     return row[:-30] + b"\n"
 

@@ -17,6 +17,7 @@ from harness import team
 from harness.command_line import CommandLine
 
 from .conftest import Member
+from .damage import is_separator
 
 SERVICE = "com.example.shop"
 VALUES = {"one": "1", "two": "2", "three": "3"}
@@ -34,7 +35,7 @@ def _change(member: Member, begins: bytes, change: Callable[[bytes], bytes]) -> 
     """Damage the first line with these bytes in it; returns its number."""
     path = member.place / TEAM_FILE_NAME
     lines = path.read_bytes().splitlines(keepends=True)
-    number = next(at for at, line in enumerate(lines) if begins in line)
+    number = next(at for at, line in enumerate(lines) if begins in line and not is_separator(line))
     lines[number] = change(lines[number])
     path.write_bytes(b"".join(lines))
     member.store.close()
@@ -113,7 +114,7 @@ def test_team_repair_restores_damaged_team_file_lines_from_git_and_lists_lost_se
         command.fw("team repair")
         assert command.fw("get token --store team").out == b"made-up\n"
         assert command.fw("get newer --store team").out == b"made-up-newer\n"
-    newer = next(at for at, line in enumerate(lines) if b'"newer"' in line)
+    newer = next(at for at, line in enumerate(lines) if b'"newer"' in line and not is_separator(line))
     path.write_bytes(b"".join([*lines[:newer], lines[newer][:-40] + b"\n", *lines[newer + 1 :]]))
     done = command.fw("team repair", status=14)
     assert done.out == b"com.factorywager.cli/newer\n"

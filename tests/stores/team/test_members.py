@@ -34,6 +34,7 @@ from harness import team
 from harness.command_line import CommandLine
 
 from .conftest import Member
+from .damage import is_separator
 
 SERVICE = "com.example.shop"
 Make = Callable[..., Member]
@@ -56,7 +57,8 @@ def alice(member: Make) -> Member:
 
 
 def _rows(member: Member) -> list[dict[str, object]]:
-    return [json.loads(row) for row in (member.place / TEAM_FILE_NAME).read_bytes().splitlines()]
+    rows = (member.place / TEAM_FILE_NAME).read_bytes().splitlines()
+    return [json.loads(row) for row in rows if not is_separator(row)]
 
 
 def _write(member: Member, rows: list[dict[str, object]]) -> None:
@@ -313,7 +315,8 @@ def test_team_file_reveals_neither_a_secret_value_nor_its_exact_length(alice: Me
 
 def test_get_raises_an_error_with_a_hint_for_an_empty_truncated_or_unsupported_team_file(alice: Member) -> None:
     file = alice.place / TEAM_FILE_NAME
-    for raw in (b"", b"{}\n", file.read_bytes()[:-40], b'{"factorywager-team":2}\n'):
+    cut_short = b"\n".join(file.read_bytes().splitlines()[:-1])[:-40]  # within the secret's line
+    for raw in (b"", b"{}\n", cut_short, b'{"factorywager-team":2}\n'):
         file.write_bytes(raw)
         with pytest.raises(FactoryWagerError) as caught:
             _get(alice)
@@ -350,9 +353,7 @@ def test_member_with_an_ssh_key_can_read_and_write(
     assert Secrets(bob).get(SERVICE, "token") == "made-up-one"
     Secrets(bob).set(SERVICE, "token", "bob's")
     assert _get(alice) == "bob's"
-    assert {
-        line.by for line in decode_team_file((alice.place / TEAM_FILE_NAME).read_bytes()).lines[SERVICE, "token"]
-    } == {"bob"}
+    assert [row["by"] for row in _rows(alice) if row.get("name") == "token"] == ["bob"]
     bob.close()
 
 

@@ -11,7 +11,7 @@ from factorywager.errors import CorruptError, UnreadableWarning
 from factorywager.model import Ref
 
 from .conftest import MAIN_FILE
-from .damage import cut, erase, forge, repair
+from .damage import cut, erase, forge, is_separator, repair
 
 ONE = Ref("com.example.shop", "one")
 TWO = Ref("com.example.shop", "two")
@@ -44,7 +44,8 @@ class Merge:
         alice.set(TWO, "new")
         alice.check_out(branch, alice.commit())
         self.raw = alice.commit()[MAIN_FILE]
-        self.new, self.old = (row for row in self.raw.splitlines(keepends=True) if b'"one"' in row)
+        rows = self.raw.splitlines(keepends=True)
+        self.new, self.old = (row for row in rows if b'"one"' in row and not is_separator(row))
 
     def replace_row(self, row, damaged_row):
         raw = self.raw.replace(row, damaged_row)

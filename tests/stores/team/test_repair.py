@@ -12,7 +12,7 @@ from factorywager.stores.team.profiles import OutsiderError
 from harness.team import SOMEBODY
 
 from .conftest import MAIN_FILE, PROFILE_FILE, Member
-from .damage import cut, erase, forge, repair
+from .damage import cut, erase, forge, is_separator, repair
 
 OLD = Ref("com.example.shop", "old")
 CHANGED = Ref("com.example.shop", "changed")
@@ -22,9 +22,9 @@ VALUES = {OLD: "made-up-old", CHANGED: "made-up-after", NEW: "made-up-new"}
 
 
 def damage(raw: bytes, text: str, change: Callable[[bytes], bytes]) -> bytes:
-    """Change the lines that have this text in quotes."""
+    """Change the lines that have this text in quotes, apart from separators."""
     rows = raw.splitlines(keepends=True)
-    damaged = b"".join(change(row) if f'"{text}"'.encode() in row else row for row in rows)
+    damaged = b"".join(change(row) if f'"{text}"'.encode() in row and not is_separator(row) else row for row in rows)
     assert damaged != raw
     return damaged
 
@@ -60,7 +60,7 @@ def test_repair_restores_a_committed_line_and_keeps_later_changes(alice, committ
 
 
 @pytest.mark.parametrize(
-    ("change", "lost"), [(cut, "com.example.shop/new"), (forge, "com.example.shop/new"), (erase, "line 6")]
+    ("change", "lost"), [(cut, "com.example.shop/new"), (forge, "com.example.shop/new"), (erase, "line 9")]
 )
 def test_repair_reports_a_damaged_uncommitted_secret_as_lost(alice, committed, change, lost) -> None:
     raw = damage(alice.commit()[MAIN_FILE], "new", change)
@@ -70,6 +70,16 @@ def test_repair_reports_a_damaged_uncommitted_secret_as_lost(alice, committed, c
     assert repair(alice, committed) == [lost]
     assert {ref: alice.get(ref) for ref in VALUES} == {**VALUES, NEW: None}
     alice.set(NEW, "made-up-again")
+
+
+@pytest.mark.parametrize("change", [cut, forge, erase])
+@pytest.mark.parametrize("name", ["old", "changed"])
+def test_repair_restores_a_damaged_separator_and_keeps_the_secret(alice, committed, name, change) -> None:
+    intact = alice.commit()
+    row = next(row for row in intact[MAIN_FILE].splitlines(keepends=True) if f'"{name}"'.encode() in row)
+    alice.check_out({MAIN_FILE: intact[MAIN_FILE].replace(row, change(row))})
+    assert repair(alice, committed) == []
+    assert alice.commit() == intact
 
 
 @pytest.mark.parametrize("has_commit", [False, True])
@@ -94,7 +104,7 @@ def test_repair_restores_a_deleted_or_emptied_team_file_from_the_last_commit(ali
 def test_repair_dry_run_lists_damaged_lines_and_leaves_the_team_file_unchanged(alice, committed) -> None:
     damaged = {MAIN_FILE: damage(damage(alice.commit()[MAIN_FILE], "old", forge), "new", cut)}
     alice.check_out(damaged)
-    expected = ["com.example.shop/old is damaged", f"line 6 of {MAIN_FILE} is damaged"]
+    expected = ["com.example.shop/old is damaged", f"line 9 of {MAIN_FILE} is damaged"]
     assert repair(alice, committed, dry_run=True) == expected
     assert alice.commit() == damaged
 

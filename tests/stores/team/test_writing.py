@@ -60,7 +60,11 @@ def test_restrict_removes_only_that_profiles_secrets_from_the_main_team_file(ali
         alice.set(ref, "made-up")
     alice.restrict("production")
     lines = decode_team_file(alice.commit()[MAIN_FILE]).lines
-    assert {names for names, each in lines.items() if not each[0].gone} == {("alice",), TOKEN, staging}
+    assert {names for names, each in lines.items() if not all(line.gone for line in each)} == {
+        ("alice",),
+        TOKEN,
+        staging,
+    }
 
 
 def test_open_store_detects_a_conflicting_profile_value_merged_into_the_main_team_file(alice, clone) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from factorywager.model.operation import Verb
@@ -17,6 +17,11 @@ if TYPE_CHECKING:
     from factorywager.stores.team.store import TeamStore
 
 T = TypeVar("T")
+
+
+def read_lineages(team: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, Sequence[str]]]:
+    """See `TeamCheckout.read_lineages`."""
+    return _ask_checkout(team, lambda checkout, terms: checkout.read_lineages(refs, terms))
 
 
 def find_older_entries(team: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, CheckoutAdvice]]:

@@ -4,13 +4,14 @@ A member who never had a copy of a secret shares no history with the team file, 
 change from a conflict. An ``override`` record tells it. A ``choice`` record adds that the user means to keep the value
 to themselves, so that starts do not mention it, whatever the team's value becomes.
 
-A record holds only the modification time that the team's entry had at that moment. It is a cache: without it, the push
-reports a conflict, and starts warn.
+A record holds only the modification time and the line's ID that the team's entry had at that moment. It is a
+cache: without it, the push reports a conflict, and starts warn.
 """
 
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime
 from typing import Literal, TypeAlias
@@ -24,23 +25,30 @@ from .known_copies import locate_records
 RecordKind: TypeAlias = Literal["override", "choice"]
 
 
-def record_override(store: str, own: Ref, team_modified: datetime, kind: RecordKind = "override") -> None:
-    """Record that the user set an entry while the team's entry had this date."""
+def record_override(
+    store: str, own: Ref, team_modified: datetime, lineage: Sequence[str], kind: RecordKind = "override"
+) -> None:
+    """Record that the user set an entry while the team's entry had this date and lineage."""
     with suppress(StoreError, OSError):
         path = _locate_record(store, own, kind)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
             make_private_directory(directory)
         try_remove(path)
-        create_private(path, team_modified.isoformat().encode())
+        create_private(path, " ".join([team_modified.isoformat(), *lineage[:1]]).encode())
 
 
-def is_override(store: str, own: Ref, team_modified: datetime) -> bool:
+def is_override(store: str, own: Ref, team_modified: datetime, lineage: Sequence[str]) -> bool:
     """Whether the team's entry is still the one that it had when the user set theirs."""
     try:
         with open(_locate_record(store, own, "override"), "rb") as file:
-            return file.read() == team_modified.isoformat().encode()
+            date, _, line = file.read().decode(errors="replace").partition(" ")
     except OSError:
         return False
+
+    # Two lines can have one date, if a teammate's clock is wrong.
+    if line and lineage and line != lineage[0]:
+        return False
+    return date == team_modified.isoformat()
 
 
 def has_choice(store: str, own: Ref) -> bool:

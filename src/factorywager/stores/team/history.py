@@ -11,6 +11,7 @@ from factorywager.system.files.reading import may_be_planted
 from factorywager.system.repositories import find_worktree_root
 
 from .file import TeamFileContents, decode_team_file, parse_line_names
+from .profiles import is_entry
 
 if TYPE_CHECKING:
     from factorywager.system.branches import Branch
@@ -53,6 +54,37 @@ def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
     top = _find_repository(paths[0])
     rows = [*filter(parse_line_names, read_added_lines(top, paths) if top else ())]
     return decode_team_file(b"\n".join(rows)) if rows else TeamFileContents((), {})
+
+
+def list_unsettled_lines(contents: TeamFileContents) -> set[str]:
+    """Return the IDs of the entries' lines beside which git has left a version that they have replaced."""
+    unsettled = set()
+    for names, lines in contents.lines.items():
+        versions = {line.identity: line for line in lines if not line.is_separator}
+        if len(versions) > 1 and is_entry(names):
+            unsettled.update(identity for identity, line in versions.items() if versions.keys() & line.replaces)
+    return unsettled
+
+
+def find_reverted_lines(path: str, identities: Collection[str]) -> frozenset[str] | None:
+    """Return those of the lines that a reverted commit has added, and that its revert has left in the file.
+
+    That happens if a later commit has changed a line next to it. The result is ``None`` if git cannot tell.
+    """
+    from factorywager.system.branch_files import read_reverts
+
+    top = _find_repository(path)
+    reverts = None if top is None else read_reverts(top, path)
+    if reverts is None:
+        return None
+
+    reverted = set()
+    for before, after, result in reverts:
+        for identity in identities:
+            field = f'"identity":"{identity}"'.encode()
+            if field not in before and field in after and field in result:
+                reverted.add(identity)
+    return frozenset(reverted)
 
 
 def _find_repository(path: str) -> str | None:

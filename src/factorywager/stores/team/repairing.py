@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from .file import LineNames, TeamFileContents, TeamLine, is_successor, parse_line_names
+from .file import LineNames, TeamFileContents, TeamLine, is_separator_row, is_successor, parse_line_names
 from .profiles import is_entry
 from .unlocked_file import UnlockedTeamFile
 
@@ -15,11 +15,13 @@ def restore_lines(opened: UnlockedTeamFile, committed: TeamFileContents) -> tupl
     An entry whose newest line is lost is dropped, or it would get back the value that this line has replaced.
     """
     # There are two kinds of damage: a row cannot be parsed, and an altered line can be parsed but not decrypted.
-    contents = opened.contents
+    contents = _omit_separators(opened.contents)
     rows = {number: row for number, row in contents.damaged.items() if row and not row.startswith(b'{"keys"')}
     altered = [line for lines in contents.lines.values() for line in lines if not opened.is_intact([line])]
 
-    repaired, restored = _combine_intact_lines(opened, committed, has_damage=bool(rows or altered))
+    repaired, restored = _combine_intact_lines(
+        opened._replace(contents=contents), _omit_separators(committed), has_damage=bool(rows or altered)
+    )
     outdated, doubtful = _find_outdated_entries(opened, repaired, rows.values(), altered)
 
     # If only a line's name was damaged, the line is back under its real name, and the wrong name is no loss.
@@ -29,15 +31,49 @@ def restore_lines(opened: UnlockedTeamFile, committed: TeamFileContents) -> tupl
     names_by_row = {number: parse_line_names(row) for number, row in rows.items()}
     damaged_names = {*filter(None, names_by_row.values()), *(line.names for line in altered)}
     without_lines = damaged_names - repaired.keys() - wrong_names
-    lost = without_lines | outdated | (doubtful - restored)
-
-    # Each entry that came back although no damaged line has its name accounts for one row whose name is unreadable.
-    nameless_rows = [f"line {number}" for number, names in names_by_row.items() if names is None]
-    lost_rows = nameless_rows[len(restored - damaged_names) :]
 
     for names in outdated:
         del repaired[names]
+    restored_separators = _add_separators(opened, committed, repaired)
+    lost = without_lines | outdated | (doubtful - restored - {*restored_separators})
+
+    # Each line that came back although no damaged line has its name accounts for one row whose name is unreadable.
+    nameless_rows = [f"line {number}" for number, names in names_by_row.items() if names is None]
+    named = {*damaged_names, *map(parse_line_names, opened.contents.damaged.values())}
+    explained = [*(restored - damaged_names), *(names for names in restored_separators if names not in named)]
+    lost_rows = nameless_rows[len(explained) :]
     return TeamFileContents(contents.envelopes, repaired), [*map("/".join, lost), *lost_rows]
+
+
+def _omit_separators(contents: TeamFileContents) -> TeamFileContents:
+    """Return the contents without the separators, whether intact or damaged: they hold nothing that could be lost."""
+    lines = {names: [line for line in group if not line.is_separator] for names, group in contents.lines.items()}
+    damaged = {number: row for number, row in contents.damaged.items() if not is_separator_row(row)}
+    return contents._replace(lines={names: group for names, group in lines.items() if group}, damaged=damaged)
+
+
+def _add_separators(
+    opened: UnlockedTeamFile, committed: TeamFileContents, repaired: dict[LineNames, Sequence[TeamLine]]
+) -> list[LineNames]:
+    """Put the repaired lines between their separators, and return the names of each that is from the commit."""
+    restored = []
+    for names, lines in repaired.items():
+        present = [line for line in opened.contents.lines.get(names, ()) if opened.is_intact([line])]
+        in_commit = committed.lines.get(names, ())
+        # An earlier release drops the separators of a line that it replaces, which is no damage.
+        had_separators = any(line.is_separator for line in present) or any(line in in_commit for line in lines)
+        candidates = [*(in_commit if had_separators else ()), *present]
+
+        listed_ids = {identity for line in lines for identity in line.replaces}
+        separators = {
+            line.identity: line
+            for line in candidates
+            if line.is_separator and line.identity in listed_ids and opened.is_intact([line])
+        }
+        ordered = list(separators.values())
+        repaired[names] = (*ordered[:1], *lines, *ordered[1:])
+        restored += [names for line in ordered if line not in present]
+    return restored
 
 
 def _combine_intact_lines(

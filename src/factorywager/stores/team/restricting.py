@@ -63,7 +63,9 @@ def restrict_profile(
 
     if not dry_run:
         yield from access.finish_move(terms)
-    return sorted(Ref(*names) for names, group in lines.items() if is_entry(names) and not group[0].gone)
+    return sorted(
+        Ref(*names) for names, group in lines.items() if is_entry(names) and not all(line.gone for line in group)
+    )
 
 
 def _check_same_members(access: ProfileAccess, members: Sequence[TeamLine], terms: Terms) -> Flow[None]:
@@ -84,7 +86,8 @@ def _build_profile_file(
 ) -> TeamFileContents:
     """Return the new file. The lines keep their IDs and dates, so that copies and syncs see no change."""
     key = new_key()
-    moving = [*_list_moving_lines(main, profile).values(), *members]
+    values = _list_moving_lines(main, profile).values()
+    moving = [*(line for value in values for line in _list_with_separators(main, value)), *members]
     contents = TeamFileContents((), {}).with_lines([reencrypt_line(main, line, key) for line in moving])
     opened = UnlockedTeamFile(b"", contents, {compute_key_id(key): key}, main.public, set())
     proof = compute_voucher(main, profile, opened.first_key_id)
@@ -93,6 +96,12 @@ def _build_profile_file(
     exposed = {line.fingerprint for line in record.lines.values() if find_profile(line.service) == profile} - {""}
     contents = note_exposed_values(opened._replace(contents=contents.with_lines([voucher])), exposed)
     return encrypt_keys_to_members(contents, [key], members)
+
+
+def _list_with_separators(main: UnlockedTeamFile, current: TeamLine) -> list[TeamLine]:
+    lines = filter(main.uses_current_key, main.contents.lines[current.names])
+    separators = [line for line in lines if line.is_separator and line.identity in current.replaces]
+    return [*separators[:1], current, *separators[1:][-1:]]
 
 
 def _list_moving_lines(main: UnlockedTeamFile, profile: str) -> Mapping[LineNames, TeamLine]:

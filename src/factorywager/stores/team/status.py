@@ -180,8 +180,8 @@ def _list_values(opened: UnlockedTeamFile, other_profiles: Set[str]) -> dict[Ref
     """Return the current lines of a file's entries that are not deleted."""
     entries = [names for names in opened.contents.lines if is_entry(names)]
     own_entries = [names for names in entries if find_profile(names[0]) not in other_profiles]
-    lines = {names: [line for line in opened.list_intact_lines(names) if not line.gone] for names in own_entries}
-    return {Ref(*names): group for names, group in lines.items() if group}
+    lines = {names: opened.list_intact_lines(names) for names in own_entries}
+    return {Ref(*names): group for names, group in lines.items() if group and not group[0].gone}
 
 
 def _advise_if_older(
