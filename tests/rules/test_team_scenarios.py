@@ -2,7 +2,7 @@
 
 `team_scenarios/promises.py` lists them.
 `team_scenarios/__main__.py` runs chosen scenarios, and counts the situations that they reach.
-Only `.ci/full` runs these scenarios, so the guard behind each promise needs a test of its own too.
+CI runs only the shortest scenarios, so the guard behind each promise needs a test of its own too.
 """
 
 from __future__ import annotations
@@ -41,12 +41,21 @@ DANGERS = (
 def check_scenario(folder, variant, seed, tour=None):
     plan = functools.partial(scenario.list_tour, name=tour) if tour else scenario.draw_steps
     release = scenario.extract_release(folder, variant)
-    week = scenario.run_scenario(folder, seed, plan, has_keyrings=variant == "keyring", release=release)
+    week = scenario.run_scenario(folder, seed, plan, variant=variant, release=release)
     if week.findings:
         option = f" --tour {tour}" if tour else ""
         repeat = f"To repeat it: PYTHONPATH=tests python -m rules.team_scenarios {variant} {seed}{option}"
         pytest.fail(f"{scenario.format_transcript(week)}\n\n{scenario.format_findings(week)}\n{repeat}", pytrace=False)
     return week
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize(
+    ("tour", "seed", "situation"),
+    [("revert", 1, "revert of an earlier change"), ("pick", 2, "cherry-pick"), ("stale", 3, "stale change")],
+)
+def test_team_invariants_hold_in_a_short_sequence_if_clocks_differ_by_hours(tour, seed, situation, tmp_path):
+    assert check_scenario(tmp_path, "clocks", seed, tour).reached[situation]
 
 
 @pytest.mark.release
@@ -65,7 +74,9 @@ def test_team_invariants_hold_through_git_reverts_and_squash_merges(tmp_path):
 
 @pytest.mark.release
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("1.5", 7), ("1.6", 5)])
+@pytest.mark.parametrize(
+    ("variant", "seed"), [("vault", 101), ("keyring", 11), ("1.5", 7), ("1.6", 5), ("clocks", 1), ("1.8", 2)]
+)
 def test_team_invariants_hold_in_a_long_sequence_on_each_store_and_release(variant, seed, tmp_path):
     check_scenario(tmp_path, variant, seed)
 

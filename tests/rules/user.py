@@ -27,16 +27,18 @@ _PRIVATE_RUN = 'mount -t tmpfs none /run && mkdir /run/user && ln -s "$0" /run/u
 
 
 @functools.cache
-def start_machine(source=None):
+def start_machine(source=None, library=None):
     """Return an interpreter whose /run is empty, and the folder that it has as /run/user/UID.
 
-    It takes the package from the folder ``source``, if one is given.
+    It takes the package from the folder ``source``, if one is given, and preloads ``library``.
     """
     (unshare,) = require("unshare")
     runtime = Path(tempfile.mkdtemp(prefix="fw-run-"))
     atexit.register(shutil.rmtree, runtime)
     user = ["--map-current-user", "--keep-caps"] if os.geteuid() else []
     env = None if source is None else os.environ | {"PYTHONPATH": str(source)}
+    if library is not None:
+        env = (env or os.environ) | {"LD_PRELOAD": str(library)}
     return Preloaded([unshare, *user, "--mount", "sh", "-c", _PRIVATE_RUN, str(runtime)], env), runtime
 
 

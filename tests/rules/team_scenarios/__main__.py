@@ -25,7 +25,7 @@ def run_scenarios(options, folder):
     for seed in range(options.first, (options.last or options.first) + 1):
         root = folder / str(seed)
         root.mkdir()
-        week = scenario.run_scenario(root, seed, plan, has_keyrings=options.variant == "keyring", release=release)
+        week = scenario.run_scenario(root, seed, plan, variant=options.variant, release=release)
         if options.transcripts:
             path = options.transcripts / f"{options.variant}-{seed}.txt"
             path.write_text(scenario.format_transcript(week, is_whole=True))

@@ -120,6 +120,54 @@ def revert_change(week, _person):
         _work_on_main(week, person, entry)
 
 
+def _change_neighbors(week, *, on_branch):
+    """Somebody changes two adjacent secrets, in a commit each. Return who and which, unless that cannot be done."""
+    author, _, entry = _draw_pair(week)
+    entries = [entry, *(Entry(PRODUCTION, name) for name in VARIABLES if name != entry.name)]
+    if not all(_prepare(week, each, author) for each in entries):
+        return None
+    if any(person.is_on_release for person in week.people.values()):  # which drops the separators of what it changes
+        _share_new_value(week, author, entry)
+        publish(week, author)
+    if on_branch:
+        start_branch(week, author)
+    for each in entries:
+        _share_new_value(week, author, each)
+    return author, entries
+
+
+def _check_team_values(week, person, entries):
+    """The notes of `History` are ordinary files, so they show what git was asked to do."""
+    for entry in entries:
+        (expected,) = week.history.list_values(entry, person.view)
+        value = person.fw("get", *entry.words, "--store", "team", status=None).text.strip()  # judged below
+        if value != expected:
+            week.report(NO_LOSS, f"the team has {value or 'no value'} for {entry}, and not {expected}")
+    publish(week, person)
+    _trust_main(week, person)
+    _work_on_main(week, person, entries[0])
+
+
+def revert_earlier_change(week, _person):
+    if changed := _change_neighbors(week, on_branch=False):
+        author, entries = changed
+        week.git(author, "revert", "--no-edit", "HEAD~")
+        week.reached["revert of an earlier change"] += 1
+        _check_team_values(week, author, entries)
+
+
+def pick_later_change(week, _person):
+    """Main gets only the last commit of a branch, which is then dropped."""
+    if changed := _change_neighbors(week, on_branch=True):
+        author, entries = changed
+        branch = author.branches.pop()
+        return_to_main(week, author)
+        week.git(author, "cherry-pick", branch)
+        week.git(author, "branch", "-qD", branch)
+        week.reached["cherry-pick"] += 1
+        _check_team_values(week, author, entries)
+
+
 def revert_addition(week, person):
     """Somebody is added, and git restores the file. A colleague who never used that commit must be told."""
     guests = [each for each in week.list_candidates() if each.name not in week.history.rosters[-1].team]

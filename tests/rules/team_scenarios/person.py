@@ -24,6 +24,7 @@ class Person(User):
 
     Args:
         release: the source folder of an earlier release, which they use until `upgrade`.
+        library: the compiled ``released/machine.c``, which `set_clock` needs.
 
     Attributes:
         seen: the view of all checkouts in which they have used `fw`.
@@ -32,7 +33,7 @@ class Person(User):
         branches: the branches that they have not merged yet.
     """
 
-    def __init__(self, home, bus=None, release=None):
+    def __init__(self, home, bus=None, release=None, library=None):
         super().__init__(home, bus)
         self.name = home.name
         self.clone = self.directory = home / "shop"
@@ -50,12 +51,20 @@ class Person(User):
             settings.write(_GIT_SETTINGS)
         self.is_on_release = release is not None
         self.has_profiles = release is None or release.parent.name != "1.5"  # restricted ones, and `team trust`
-        self._machine, _ = start_machine() if release is None else start_machine(release)
+        self._library = library
+        self._start_machine(release)
+
+    def _start_machine(self, release):
+        is_plain = release is None and self._library is None
+        self._machine, _ = start_machine() if is_plain else start_machine(release, self._library)
+
+    def set_clock(self, hours_ahead):
+        self.env["CLOCK_BEHIND"] = str(-hours_ahead * 3600)
 
     def upgrade(self):
         self.is_on_release = False
         self.has_profiles = True
-        self._machine, _ = start_machine()
+        self._start_machine(None)
 
     @property
     def view(self):

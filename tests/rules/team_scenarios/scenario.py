@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
+import functools
+import random
+import shutil
 import subprocess
+import tempfile
+from pathlib import Path
 
 from harness.release import ROOT
 from harness.runner import git
 from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
+from released.place import machine
 
 from ..user import parse_environment
 from . import git_steps, hosting, steps
@@ -17,8 +24,10 @@ from .files import DEVELOPMENT, PRODUCTION, Entry, select_profile
 from .promises import ADVICE, EVERYTHING_WORKS, NO_LOSS, TO_ROTATE, UP_TO_DATE
 from .week import CI, FOUNDER, StuckError, Week
 
-RELEASES = {"1.5": "0e615b9", "1.6": "a41e1251"}  # 1.5.0 is the last one without restricted profiles
-VARIANTS = ("vault", "keyring", *RELEASES)
+RELEASES = {"1.5": "0e615b9", "1.6": "a41e1251", "1.8": "3676a6c"}  # 1.5.0 is the last one without restricted profiles
+VARIANTS = ("vault", "keyring", "clocks", *RELEASES)
+WITH_WRONG_CLOCKS = ("clocks", "1.8")
+HOURS_AHEAD = (-9, -2, 0, 2, 7)  # one for each person
 STEPS = 25
 
 # How often people do each, relative to the others.
@@ -34,6 +43,7 @@ WEIGHTS = {
     steps.rotate: 2,
     steps.undo_rotation: 1,
     steps.collide: 2,
+    steps.push_stale_change: 2,
     steps.catch_up: 2,
     steps.fetch: 1,
     steps.publish: 1,
@@ -59,6 +69,8 @@ WEIGHTS = {
     steps.meet_foreign_file: 1,
     git_steps.review_pull_request: 4,
     git_steps.revert_change: 2,
+    git_steps.revert_earlier_change: 2,
+    git_steps.pick_later_change: 2,
     git_steps.revert_addition: 2,
     git_steps.check_out_old_tag: 2,
     git_steps.rename_variable: 2,
@@ -91,7 +103,13 @@ GIT_TOUR = (
     git_steps.rename_variable,
     git_steps.revert_addition,
 )
-TOURS = {"members": TOUR, "git": GIT_TOUR}
+TOURS = {
+    "members": TOUR,
+    "git": GIT_TOUR,
+    "revert": (git_steps.revert_earlier_change,),
+    "pick": (git_steps.pick_later_change,),
+    "stale": (steps.remove_member, steps.push_stale_change),
+}
 
 
 def extract_release(folder, variant):
@@ -116,17 +134,22 @@ def list_tour(_week, name):
     return TOURS[name]
 
 
-def run_scenario(root, seed, plan=draw_steps, *, has_keyrings=False, release=None):
+def run_scenario(root, seed, plan=draw_steps, *, variant="vault", release=None):
     """Return the week after the scenario. A broken promise does not end it, but a failed command that must work does.
 
     Args:
         release: the source folder of an earlier release, which one member uses; 1.5.0 until production is restricted.
     """
     week = Week(root, seed)
+    library = _compile_clock() if variant in WITH_WRONG_CLOCKS else None
+    clocks = random.Random(seed).sample(HOURS_AHEAD, len(HOURS_AHEAD))
     with contextlib.ExitStack() as stack:
-        for name in (FOUNDER, "bob", "carol", "dave", "erin"):
-            bus = _start_desktop(stack) if has_keyrings else None
-            week.add_person(name, bus, release if name == "bob" else None)
+        for name, hours in zip((FOUNDER, "bob", "carol", "dave", "erin"), clocks, strict=True):
+            bus = _start_desktop(stack) if variant == "keyring" else None
+            person = week.add_person(name, bus, release if name == "bob" else None, library)
+            if library is not None:
+                person.set_clock(hours)
+                week.transcript.append(f"# {name}'s clock is off by {hours:+} hours.")
         try:
             start_team(week)
             for step in plan(week):
@@ -138,6 +161,13 @@ def run_scenario(root, seed, plan=draw_steps, *, has_keyrings=False, release=Non
             week.report(EVERYTHING_WORKS, str(error))
     check_remote(week)
     return week
+
+
+@functools.cache
+def _compile_clock():
+    folder = Path(tempfile.mkdtemp(prefix="fw-clock-"))
+    atexit.register(shutil.rmtree, folder)
+    return machine(folder)
 
 
 def _take_step(week, step):

@@ -7,7 +7,7 @@ import shutil
 from .advice import clear_status, follow_advice
 from .files import DEVELOPMENT, PRODUCTION, Entry, select_profile
 from .person import Person
-from .promises import EVERYTHING_WORKS
+from .promises import EVERYTHING_WORKS, NO_LOSS
 from .week import CI
 
 VARIABLES = ("API_KEY", "DB_PASSWORD")  # with values in both profiles; these are never deleted
@@ -254,6 +254,31 @@ def collide(week, person):
     start_app(week, other, entry.profile)
     if week.toss(0.6):
         tidy_up(week, other)
+
+
+def push_stale_change(week, person):
+    """Somebody changes their copy, and only then pulls a colleague's next change, which a push must not replace."""
+    other = draw_other(week, person)
+    entry = Entry(DEVELOPMENT, week.random.choice(VARIABLES))
+    for each in (other, person):
+        merge_branches(week, each)
+    for each in (other, person):
+        catch_up(week, each)
+    if other is person or not may_write(week, person, entry) or not other.is_current:
+        return
+
+    for is_last in (False, True):
+        week.require(other, "set", *entry.words, "--store", "team", value=week.draw_value())
+        publish(week, other)
+        if is_last:
+            week.require(person, "set", *entry.words, value=week.draw_value())
+        week.merge(person, "pull", "-q", "origin", "main")
+        if not is_last:
+            week.require(person, "team", "pull", *entry.words, "--force")
+
+    week.reached["stale change"] += 1
+    if week.fw(person, "team", "push", *entry.words, "--yes").shared:
+        week.report(NO_LOSS, f"{person.name} replaces {other.name}'s {entry} without --force")
 
 
 # --- looking ---

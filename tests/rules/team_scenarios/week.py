@@ -77,8 +77,8 @@ class Week:
             self.transcript.append(f"# BROKEN: {promise}: {text}")
             self.findings.append(Finding(promise, text, len(self.transcript)))
 
-    def add_person(self, name, bus=None, release=None):
-        person = self.people[name] = Person(self.root / name, bus, release)
+    def add_person(self, name, bus=None, release=None, library=None):
+        person = self.people[name] = Person(self.root / name, bus, release, library)
         self.github.install_cli(person)
         person.public_key = person.fw("team key").text.strip()
         self.keys.add_person(name, person.fw("get identity --service com.factorywager.team").text)
