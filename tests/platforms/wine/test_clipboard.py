@@ -31,6 +31,9 @@ open(sys.argv[1], "w").write(json.dumps([text, bool(user.IsClipboardFormatAvaila
 user.CloseClipboard()
 """
 
+# Prints whether the clipboard belongs to a window. The next program that copies would wait for that window's answer.
+_HAS_OWNER = "import ctypes; print(bool(ctypes.WinDLL('user32').GetClipboardOwner()))"
+
 
 def test_value_is_copied_and_cleared_after_the_timeout(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     def clipboard() -> Any:
@@ -45,6 +48,7 @@ def test_value_is_copied_and_cleared_after_the_timeout(wine: Wine, windows: Wind
     windows.fw("set token --yes", stdin=VALUE, env=STORE)
     copy("600")
     assert clipboard() == [VALUE, True]
+    assert wine.python("-c", _HAS_OWNER).out.strip() == b"False"
     copy("1")
     eventually(lambda: clipboard() == [None, False], "the clipboard is empty")
 

@@ -40,9 +40,7 @@ class WindowsClipboard:
         self._user.SetClipboardData.argtypes = (ctypes.c_uint, ctypes.c_void_p)
         self._user.SetClipboardData.restype = ctypes.c_void_p
         self._user.CreateWindowExW.restype = ctypes.c_void_p
-        self._user.OpenClipboard.argtypes = (ctypes.c_void_p,)
-        # EmptyClipboard makes it the owner, and SetClipboardData demands one
-        self._window = self._user.CreateWindowExW(0, "STATIC", None, 0, 0, 0, 0, 0, None, None, None, None)
+        self._user.OpenClipboard.argtypes = self._user.DestroyWindow.argtypes = (ctypes.c_void_p,)
         self._changes = 0
 
     def put(self, value: Secret) -> None:
@@ -51,7 +49,7 @@ class WindowsClipboard:
         Raises:
             PlatformError: another program does not let go of the clipboard, or it cannot be written.
         """
-        with self._open():
+        with self._create_owner() as window, self._open(window):
             self._user.EmptyClipboard()
             # This format comes first, so that the value is never on the clipboard without it.
             self._set(self._user.RegisterClipboardFormatW(_EXCLUDE_FORMAT), bytes(4))
@@ -66,13 +64,25 @@ class WindowsClipboard:
         return bool(self._user.GetClipboardSequenceNumber() == self._changes)
 
     def empty(self) -> None:
-        with self._open():
+        with self._open(None):
             self._user.EmptyClipboard()
 
     @contextmanager
-    def _open(self) -> Iterator[None]:
+    def _create_owner(self) -> Iterator[int]:
+        """A window for the clipboard to belong to, which SetClipboardData demands. The data outlives it.
+
+        Other programs wait for a window to answer their messages, and this process has no message loop.
+        """
+        window = self._user.CreateWindowExW(0, "STATIC", None, 0, 0, 0, 0, 0, None, None, None, None)
+        try:
+            yield window
+        finally:
+            self._user.DestroyWindow(window)
+
+    @contextmanager
+    def _open(self, window: int | None) -> Iterator[None]:
         deadline = Deadline(_OPEN_TIMEOUT)
-        while not self._user.OpenClipboard(self._window):
+        while not self._user.OpenClipboard(window):
             if deadline.passed:
                 raise PlatformError("the clipboard is locked by another application", hint="try again")
             time.sleep(_PAUSE)
