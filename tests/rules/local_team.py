@@ -60,7 +60,7 @@ class _Terminal:
     def __init__(self, answers: Sequence[Answer]) -> None:
         self.answers = list(answers)
 
-    def ask(self, question: str, deadline: object, *, hidden: bool) -> LockedBuffer:
+    def ask(self, question: str, deadline: object, *, hidden: bool, purpose: str) -> LockedBuffer:
         self.write(f"{question}\n")
         while self.answers and callable(self.answers[0]):
             self.answers.pop(0)()

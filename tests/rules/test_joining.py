@@ -78,7 +78,7 @@ class Dialogue(_Terminal):
         self.chosen = {}
         self.offset = 0
 
-    def ask(self, question, deadline, *, hidden):
+    def ask(self, question, deadline, *, hidden, purpose):
         shown = sys.stderr.getvalue()[self.offset :]
         facts = re.findall(r"(?m)^\S+ has (?:the team's .* in plaintext|.* value for \w+)\.$", shown)
         names = [name for name in LINES if mentions(" ".join([*facts, question]), name)]
@@ -88,7 +88,7 @@ class Dialogue(_Terminal):
         self.chosen |= dict.fromkeys([*names, *["equal"] * ("Remove the plaintext" in question)], answer)
         self.answers = [self.meanwhile, "" if hidden else answer]
         self.offset += len(shown)
-        return super().ask(question, deadline, hidden=hidden)
+        return super().ask(question, deadline, hidden=hidden, purpose=purpose)
 
 
 class Team:

@@ -132,7 +132,7 @@ def test_a_paste_is_stored_as_from_a_pipe_or_rejected(command, question, value, 
     terminal = _start(command, question)
 
     if is_bracketed:
-        terminal.type(f"\x1b[200~{pasted}\x1b[201~\r")
+        terminal.type(f"\x1b[200~{pasted}\x1b[201~\r" + "\r" * (value == "cut-key" and question != "ui"))
     elif question == "ui":
         # The End key separates the paste from Enter, as a pause does.
         terminal.type(pasted + "\x1b[F\r" * (6 if value == "cut-key" else 1))
@@ -159,6 +159,16 @@ def test_repeated_enter_ends_an_incomplete_pem_block(command):
     terminal.type(_VALUES["cut-key"] + "\r" * 6)
     terminal.expect("the PEM block has no END line")
     _finish(terminal)
+
+
+def test_a_block_that_is_pasted_in_parts_is_stored_whole(command):
+    terminal = _start(command, "set")
+    first, rest = _KEY.split("\n", 1)
+    terminal.type(f"\x1b[200~{first}\x1b[201~\r")
+    terminal.expect("Paste the rest of the block")
+    terminal.type(f"\x1b[200~{rest}\x1b[201~\r")
+    _finish(terminal)
+    assert command.fw("get FIRST").text == _KEY
 
 
 @pytest.mark.long

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from factorywager.errors import CanceledError
+from factorywager.errors import ArgumentValueError, CanceledError
 from factorywager.flow import Deadline
 from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.system.terminal import unix
@@ -140,9 +140,41 @@ def test_rejected_multiline_paste_at_a_prompt_leaves_no_input_for_the_shell(comm
 def test_hidden_value_prompt_supports_backspace_and_other_line_editing_keys(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x")
     terminal.expect("Value for x: ")
-    terminal.type("gone\x15one two\x17drei\x7f\x7f\x7f\x7f\u00e9\x7f\x1b[Dx\x16\x17\n")
+    terminal.type("gone\x15one two\x17drei\x7f\x7f\x7f\x7f\u00e9\x7f\x1b[Axy\b\n")
     assert terminal.end() == 0
-    assert command.fw("get -n x").out == b"one x\x17"
+    assert command.fw("get -n x").out == b"one x"
+
+
+def test_ctrl_v_before_a_paste_is_not_stored(start: Start, command: CommandLine) -> None:
+    terminal = start("set", "x", TERM="xterm")
+    terminal.expect("Value for x: ")
+    terminal.type("\x16\x1b[200~made-up\x1b[201~\r")
+    assert terminal.end() == 0
+    assert command.fw("get -n x").out == b"made-up"
+
+
+def test_a_value_that_was_edited_with_an_arrow_key_is_not_stored(start: Start, command: CommandLine) -> None:
+    terminal = start("set", "x")
+    terminal.expect("Value for x: ")
+    terminal.type("madeup\x1b[D\x1b[D-\r")
+    terminal.expect("stray key")
+    assert terminal.end() == 2
+    command.fw("get x", status=3)
+
+
+def test_a_tab_that_arrives_alone_is_a_stray_key(monkeypatch: pytest.MonkeyPatch) -> None:
+    keys = [b"made", b"\t", b"up\r"]
+
+    def read_into(descriptor: int, into: memoryview, deadline: Deadline) -> int | None:
+        if not keys:
+            return None
+        into[: len(keys[0])] = keys[0]
+        return len(keys.pop(0))
+
+    monkeypatch.setattr(unix, "open_terminal", lambda path: -1)
+    monkeypatch.setattr(unix, "read_into", read_into)
+    with pytest.raises(ArgumentValueError, match="stray key"):
+        unix.Terminal()._read_hidden(Deadline(60), SimpleNamespace(resumed=False))
 
 
 def test_closing_the_terminal_mid_input_cancels_the_prompt(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -268,6 +300,20 @@ def test_store_db_prompts_for_missing_fields(start: Start, command: CommandLine)
         terminal.type(f"{answer}\n")
     assert terminal.end() == 0
     assert command.fw("get-db --url").out == b"postgresql://wager:pw@db.example.com:5432/mydb\n"
+
+
+def test_a_passphrase_with_control_characters_unlocks(start: Start) -> None:
+    """A paste can set one, and so could the same keys up to 1.8.5."""
+    terminal = start("vault", "init", "--mode", "passphrase")
+    for question in ("New passphrase: ", "Type it again: "):
+        terminal.expect(question)
+        terminal.type("\x1b[200~correct\x01horse\t\x1b[201~\r")
+    assert terminal.end() == 0
+
+    terminal = start("set", "x", "value", "--quiet")
+    terminal.expect("Vault passphrase: ")
+    terminal.type("correct\x01horse\t\r")
+    assert terminal.end() == 0
 
 
 @pytest.mark.long

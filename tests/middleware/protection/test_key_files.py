@@ -37,21 +37,21 @@ class Screen:
     def tell(self, text: str) -> None:
         self.text += text
 
-    def secret(self, question: str) -> Secret:
+    def passphrase(self, question: str) -> Secret:
         self.text += f"{question}\n"
         if not self.answers:
             raise CanceledError("no value was entered")
         return Secret(self.answers.pop(0))
 
     def confirm(self, question: str) -> bool:
-        return self.secret(question).reveal() == "y"
+        return self.passphrase(question).reveal() == "y"
 
 
 @pytest.fixture
 def screen(monkeypatch: pytest.MonkeyPatch) -> Screen:
     screen = Screen()
     monkeypatch.setattr(prompts, "is_in_foreground", lambda: True)
-    for name in ("tell", "secret", "confirm"):
+    for name in ("tell", "passphrase", "confirm"):
         monkeypatch.setattr(Prompts, name, staticmethod(getattr(screen, name)))
     return screen
 

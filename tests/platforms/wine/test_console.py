@@ -121,8 +121,13 @@ except DeadlineError:
 
 @pytest.mark.parametrize(
     ("typed", "stored"),
-    [(f"{TEXT}-voilà", f"{TEXT}-voilà"), ("a€\x7fb", "ab"), ("a\x1b[D\x1b[Ab\x1bOPc", "abc")],
-    ids=["unicode", "backspace", "arrows and F1"],
+    [
+        (f"{TEXT}-voilà", f"{TEXT}-voilà"),
+        ("a€\x7fb", "ab"),
+        ("a\x1b[C\x1b[Ab\x1bOPc", "abc"),
+        ("\x16\x16pasted", "pasted"),
+    ],
+    ids=["unicode", "backspace", "arrows and F1", "ctrl-v and a right click"],
 )
 def test_typed_input_is_stored_as_utf8(
     wine: Wine, windows: WindowsCommandLine, tmp_path: Path, typed: str, stored: str
@@ -133,3 +138,12 @@ def test_typed_input_is_stored_as_utf8(
     console.type(f"{typed}\r")
     assert console.end() == 0, console.screen
     assert windows.fw("get -n", name, env=ENV).out == stored.encode()
+
+
+@pytest.mark.parametrize(("typed", "reason"), [("\x16", "pasted nothing"), ("ac\x1b[Db", "stray key")])
+def test_unclear_input_is_rejected(wine: Wine, tmp_path: Path, typed: str, reason: str) -> None:
+    console = wine.console(wine.launcher, "set", "unclear", env=ENV, directory=tmp_path)
+    console.expect(":")
+    console.type(f"{typed}\r")
+    assert console.end() == 2, console.screen
+    assert reason in re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", console.screen.replace("\x1b[C", " "))

@@ -98,6 +98,6 @@ def test_python_keyring_reports_a_failed_write(ada):
 
 
 def test_new_secret_cancels_if_the_confirmation_does_not_match():
-    prompts = MagicMock(secret=Secret)  # each answer is its question
+    prompts = MagicMock(secret=lambda question, purpose: Secret(question))
     with pytest.raises(CanceledError, match="did not match"):
         Prompts.new_secret(prompts, "Passphrase")

@@ -75,7 +75,7 @@ def read_password(session: Session, file: str) -> Secret:
         piped = Secret.adopt(read_stdin(Deadline(session.options.timeout)))  # empty if it was read as the file
         if piped:
             return piped
-    return session.prompts.secret(f"Password for {file}")
+    return session.prompts.passphrase(f"Password for {file}")
 
 
 def read_stdin(deadline: Deadline, *, line: bool = False) -> LockedBuffer:

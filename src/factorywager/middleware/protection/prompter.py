@@ -106,7 +106,7 @@ class UserPrompter:
         label = _shorten(label.strip().removesuffix(":"), 200)
         if self._terminal is not None:
             with self._use_terminal(self._terminal) as terminal:
-                return terminal.secret(label)
+                return terminal.passphrase(label)
         return self._show_dialog({"SETPROMPT": f"{label.replace('_', '__')}:"}, Pinentry.ask_secret)
 
     def ask_until_correct(self, label: str, attempt: Callable[[Secret], T | None]) -> T:

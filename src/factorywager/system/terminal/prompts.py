@@ -17,6 +17,7 @@ from .prompt_lock import lock_prompts
 from .width import terminal_width, wrap_lines
 
 if TYPE_CHECKING:
+    from .input_buffer import Purpose
     from .unix import Terminal
     from .windows import Console
 
@@ -36,9 +37,13 @@ class Prompts:
         self._allowed = allowed
         self._is_disabled = is_disabled  # by the user, and not for lack of a terminal
 
-    def secret(self, question: str) -> Secret:
-        """A hidden answer, read into locked memory."""
-        return Secret.adopt(self._ask(question, hidden=True))
+    def secret(self, question: str, purpose: Purpose = "value") -> Secret:
+        """A hidden answer, read into locked memory. It is rejected if it may not be what the user meant."""
+        return Secret.adopt(self._ask(question, hidden=True, purpose=purpose))
+
+    def passphrase(self, question: str) -> Secret:
+        """A hidden answer that unlocks something, and so may have any character."""
+        return self.secret(question, "unstored")
 
     def read_setting(self, question: str) -> Secret:
         """A visible value of one line."""
@@ -48,11 +53,11 @@ class Prompts:
             raise CanceledError("no value was entered")
         return Secret.adopt(answer)
 
-    def new_secret(self, question: str) -> Secret:
+    def new_secret(self, question: str, purpose: Purpose = "new passphrase") -> Secret:
         """A hidden answer given twice; asked again until both agree, three times at most."""
         for _ in range(3):
             with self.reserve_terminal():
-                first, second = self.secret(question), self.secret("Type it again")
+                first, second = self.secret(question, purpose), self.secret("Type it again", purpose)
             try:
                 if first == second:
                     return Secret(first.bytes)
@@ -65,7 +70,7 @@ class Prompts:
     def line(self, question: str, default: str | None = None) -> str:
         """A visible answer; Enter takes the default, and end-of-file takes nothing."""
         shown = f"{question} [{default}]" if default else question
-        answer = self._ask(shown, hidden=False, may_be_empty=default is not None)
+        answer = self._ask(shown, hidden=False, purpose="unstored", may_be_empty=default is not None)
         try:
             text = str(answer.view, "utf-8", "surrogateescape")
             return text if text.strip() or default is None else default
@@ -106,9 +111,9 @@ class Prompts:
                 return accepted[typed]
             self.tell(f"Answer {', '.join(answers[:-1])} or {answers[-1]}.\n")
 
-    def _ask(self, question: str, *, hidden: bool, may_be_empty: bool = False) -> LockedBuffer:
+    def _ask(self, question: str, *, hidden: bool, purpose: Purpose, may_be_empty: bool = False) -> LockedBuffer:
         with self._terminal(question) as terminal:
-            answer = terminal.ask(_format_question(question), Deadline(_PROMPT_TIMEOUT), hidden=hidden)
+            answer = terminal.ask(_format_question(question), Deadline(_PROMPT_TIMEOUT), hidden=hidden, purpose=purpose)
             if answer is None or not (may_be_empty or len(answer.view)):
                 raise CanceledError("no value was entered")
             return answer

@@ -13,9 +13,9 @@ from factorywager.flow import Deadline
 from factorywager.model.locked import LockedBuffer
 from factorywager.system.files.descriptor import open_terminal, read_into, wait_readable
 
-from .input_buffer import InputBuffer
+from .input_buffer import InputBuffer, Purpose
 from .no_echo import NoEcho
-from .pasted_text import is_document, make_paste_error
+from .pasted_text import LONG_PASTE_WINDOW, PASTE_WINDOW, is_document, make_paste_error
 
 # termios(3): a terminal hands over lines of at most 4,096 bytes, newline included, and drops what is beyond
 _MAX_LINE_LENGTH = 4096
@@ -25,11 +25,7 @@ _PATH = "/dev/tty"
 # From xterm's control sequences, "Bracketed Paste Mode".
 _BRACKETED_PASTE_ON, _BRACKETED_PASTE_OFF = "\x1b[?2004h", "\x1b[?2004l"
 
-# Seconds in which the rest of a paste follows its first line, on a terminal that does not mark pastes.  Our choice: a
-# person who has pressed Enter does not notice them.
-_PASTE_WINDOW: Final = 0.05
-# The same once the input is known to have several lines, which a slow connection delivers in pieces.  Our choice.
-_LONG_PASTE_WINDOW: Final = 0.5
+_NEXT_PART_NOTE: Final = "\nPaste the rest of the block, up to its END line: "
 
 _NOT_NEWLINE: Final = re.compile(rb"[^\r\n]")
 
@@ -56,14 +52,16 @@ class Terminal:
     def write(self, text: str) -> None:
         os.write(self._descriptor, text.encode("utf-8", "backslashreplace"))
 
-    def ask(self, question: str, deadline: Deadline, *, hidden: bool) -> LockedBuffer | None:
+    def ask(
+        self, question: str, deadline: Deadline, *, hidden: bool, purpose: Purpose = "value"
+    ) -> LockedBuffer | None:
         """The typed text, without its newline; ``None`` at end-of-file, empty to a hidden question.
 
         Raises:
             DeadlineError: nothing was typed.
             CanceledError: the terminal was closed at a hidden question.
             TooLongError: more than a terminal can hand over, or than a credential has.
-            ArgumentValueError: several lines were pasted to a hidden question, and where they end is not known.
+            ArgumentValueError: `InputBuffer.finish` rejects the answer to a hidden question.
         """
         if not hidden:
             self.write(question)
@@ -75,7 +73,7 @@ class Terminal:
             # The newline that was typed was not echoed.
             on_restore=lambda: self.write(f"{_BRACKETED_PASTE_OFF}\n" if use_bracketed_paste else "\n"),
         ) as no_echo:
-            return self._read_hidden(deadline, no_echo)
+            return self._read_hidden(deadline, no_echo, purpose)
 
     def ask_value(self, question: str, deadline: Deadline) -> LockedBuffer | None:
         """Like `ask` for a visible answer, but further lines are an error, and no answers to later questions."""
@@ -96,7 +94,7 @@ class Terminal:
         lines: list[LockedBuffer] = []
         while (line := self._read_line(deadline)) is not None:
             lines.append(line)
-            if not wait_readable([self._descriptor], Deadline(_PASTE_WINDOW)):
+            if not wait_readable([self._descriptor], Deadline(PASTE_WINDOW)):
                 break
         return lines
 
@@ -127,10 +125,10 @@ class Terminal:
     def close(self) -> None:
         os.close(self._descriptor)
 
-    def _read_hidden(self, deadline: Deadline, no_echo: NoEcho) -> LockedBuffer:
+    def _read_hidden(self, deadline: Deadline, no_echo: NoEcho, purpose: Purpose = "value") -> LockedBuffer:
         chunk = LockedBuffer(_MAX_LINE_LENGTH)
         try:
-            with InputBuffer() as typed:
+            with InputBuffer(purpose) as typed:
                 ended = has_extra_lines = False
                 while not ended:
                     size = self._read(chunk, deadline)
@@ -147,6 +145,11 @@ class Terminal:
                         ended = typed.add(chunk.view[offset])
                         offset += 1
                     has_extra_lines = _NOT_NEWLINE.search(chunk.view, offset, size) is not None
+
+                    typed.stray_keys.note_pause()
+                    if typed.awaits_part and not ended:
+                        typed.awaits_part = False
+                        self.write(_NEXT_PART_NOTE)
 
                 if typed.pasted:
                     return typed.finish(has_extra_lines=False)
@@ -184,7 +187,7 @@ class Terminal:
         has_text = False
         try:
             while not deadline.passed:
-                size = self._read(chunk, Deadline(_LONG_PASTE_WINDOW if is_long or has_text else _PASTE_WINDOW))
+                size = self._read(chunk, Deadline(LONG_PASTE_WINDOW if is_long or has_text else PASTE_WINDOW))
                 if not size:
                     break
                 has_text |= _NOT_NEWLINE.search(chunk.view, 0, size) is not None

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import os
+import time
 from functools import partial
 from typing import Any, Final
 
+from factorywager.errors import TooLongError
 from factorywager.flow import Abandonable, Deadline
 from factorywager.model.locked import LockedBuffer
 from factorywager.system.files.descriptor import open_terminal
 
-from .input_buffer import InputBuffer
-from .windows_console import enable_raw_input, read_unit, write_utf8
+from .input_buffer import InputBuffer, Purpose
+from .pasted_text import LONG_PASTE_WINDOW, PASTE_WINDOW
+from .windows_console import enable_raw_input, read_keys, write_utf8
 
 _BACKSPACE, _CTRL_C, _CTRL_Z = "\b", "\x03", "\x1a"  # Ctrl-C and Ctrl-Z come as keys
+_ESCAPE, _CTRL_BACKSPACE = "\x1b", "\x7f"
 _ERASE: Final = "\b \b"  # what removes a character from the screen
+_POLL_INTERVAL: Final = 0.005  # seconds; a tenth of the shortest wait
 
 
 class Console:
@@ -38,31 +43,36 @@ class Console:
     def write(self, text: str) -> None:
         write_utf8(self._screen, memoryview(text.replace("\n", "\r\n").encode("utf-8", "replace")))
 
-    def ask(self, question: str, deadline: Deadline, *, hidden: bool) -> LockedBuffer | None:
+    def ask(
+        self, question: str, deadline: Deadline, *, hidden: bool, purpose: Purpose = "value"
+    ) -> LockedBuffer | None:
         """The typed text, without the Enter; ``None`` at Ctrl-Z.
 
         Raises:
             DeadlineError: nothing was typed.
             TooLongError: more than a credential has.
-            ArgumentValueError: several lines were pasted to a hidden question, and where they end is not known.
+            ArgumentValueError: `InputBuffer.finish` rejects the answer to a hidden question.
             KeyboardInterrupt: Ctrl-C.
         """
-        return self._ask(question, deadline, hidden=hidden, is_value=hidden)
+        return self._ask(question, deadline, purpose, hidden=hidden, is_value=hidden)
 
     def ask_value(self, question: str, deadline: Deadline) -> LockedBuffer | None:
         """Like `ask` for a visible answer, but further lines are an error."""
-        return self._ask(question, deadline, hidden=False, is_value=True)
+        return self._ask(question, deadline, "value", hidden=False, is_value=True)
 
-    def _ask(self, question: str, deadline: Deadline, *, hidden: bool, is_value: bool) -> LockedBuffer | None:
+    def _ask(
+        self, question: str, deadline: Deadline, purpose: Purpose, *, hidden: bool, is_value: bool
+    ) -> LockedBuffer | None:
         self._drain()  # what was typed before the question appeared is not an answer to it
         try:
-            with enable_raw_input(self._input), InputBuffer() as typed:
+            with enable_raw_input(self._input), InputBuffer(purpose) as typed:
                 self.write(question)
-                # Waiting for a key with a timeout would need polling, and under Wine polling never reports a key.
-                ended = Abandonable(
-                    lambda: self._read(typed, hidden), deadline, "the prompt was not answered"
-                ).perform()
-                return typed.finish(has_extra_lines=self._drain() and is_value) if ended else None
+                if not self._wait_for_answer(typed, deadline, hidden):
+                    return None
+                if is_value:
+                    return typed.finish(has_extra_lines=self._discard_rest(deadline, is_long=typed.is_document))
+                self._drain()
+                return typed.finish(has_extra_lines=False)
         finally:
             self.write("\n")
 
@@ -71,10 +81,9 @@ class Console:
         lines: list[LockedBuffer] = []
         with enable_raw_input(self._input):
             self.write(question)
-            while not lines or self._keys.kbhit():
-                with InputBuffer() as typed:
-                    read = partial(self._read, typed, hidden=False)
-                    ended = Abandonable(read, deadline, "the prompt was not answered").perform()
+            while not lines or self._wait_for_key(PASTE_WINDOW):
+                with InputBuffer("unstored") as typed:
+                    ended = self._wait_for_answer(typed, deadline, hidden=False)
                     self.write("\n")
                     if not ended:
                         break
@@ -96,26 +105,71 @@ class Console:
             had_input |= self._keys.getwch() not in "\r\n"
         return had_input
 
-    def _read(self, typed: InputBuffer, hidden: bool) -> bool:
-        """Whether Enter ended the answer, and not Ctrl-Z."""
-        ended = False
-        while not ended:
-            key = self._next()
-            if key == _CTRL_C:
-                raise KeyboardInterrupt
-            if key == _CTRL_Z:
+    def _discard_rest(self, deadline: Deadline, *, is_long: bool) -> bool:
+        """Read a paste to its end, or else the shell would run the rest. Return whether there was more than newlines.
+
+        Args:
+            is_long: whether it is known to have several lines.
+        """
+        has_text = False
+        while not deadline.passed and self._wait_for_key(LONG_PASTE_WINDOW if is_long or has_text else PASTE_WINDOW):
+            has_text |= self._drain()
+        return has_text
+
+    def _wait_for_key(self, seconds: float) -> bool:
+        window = Deadline(seconds)
+        while not self._keys.kbhit():
+            if window.passed:
                 return False
-            before = typed.size
-            for byte in key.encode("utf-8", "replace"):
-                ended = typed.add(byte)
-            if not hidden and typed.size != before:
-                self.write(_ERASE if key == _BACKSPACE else key)
+            time.sleep(_POLL_INTERVAL)
         return True
 
-    def _next(self) -> str:
-        """The next character; of a pair of surrogates, both."""
-        unit = read_unit(self._input)
-        if "\ud800" <= unit <= "\udbff":
-            pair = unit + read_unit(self._input)
-            return pair.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
-        return unit
+    def _wait_for_answer(self, typed: InputBuffer, deadline: Deadline, hidden: bool) -> bool:
+        """`_read` with a deadline. That would need polling, and under Wine polling never reports a key."""
+        try:
+            return Abandonable(partial(self._read, typed, hidden), deadline, "the prompt was not answered").perform()
+        except TooLongError:
+            self._discard_rest(deadline, is_long=True)
+            raise
+
+    def _read(self, typed: InputBuffer, hidden: bool) -> bool:
+        """Whether Enter ended the answer, and not Ctrl-Z."""
+        while True:
+            for key in self._next():
+                if key == _CTRL_C:
+                    raise KeyboardInterrupt
+                if key == _CTRL_Z:
+                    return False
+                if self._add_key(typed, key, hidden):
+                    return True
+
+    def _add_key(self, typed: InputBuffer, key: str, hidden: bool) -> bool:
+        """Return whether the key ends the answer."""
+        # Esc and the editing keys come whole, so nothing after them is part of a sequence.
+        if key.startswith(_ESCAPE):
+            if hidden:
+                typed.stray_keys.note_sequence(key.encode(), typed.size)
+            if key == _ESCAPE and self._keys.kbhit():  # it was pasted
+                typed.stray_keys.mark()
+            return False
+
+        before, ended = typed.size, False
+        for byte in key.encode("utf-8", "replace"):
+            ended = typed.add(byte)
+        if not hidden and typed.size != before:
+            self.write(_ERASE if key == _BACKSPACE else key)
+
+        if key == "\t" and not self._keys.kbhit():
+            typed.stray_keys.note_pause()
+        # It has erased one character, but elsewhere on Windows it erases a word.
+        if key == _CTRL_BACKSPACE and typed.size:
+            typed.stray_keys.mark()
+        return ended
+
+    def _next(self) -> list[str]:
+        """The next key, as often as it has repeated; of a pair of surrogates, both in one."""
+        keys = read_keys(self._input)
+        if "\ud800" <= keys[0] <= "\udbff":
+            pair = keys[0] + read_keys(self._input)[0]
+            return [pair.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")]
+        return keys

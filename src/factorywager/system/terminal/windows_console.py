@@ -22,7 +22,28 @@ _CHUNK: Final = 8192  # bytes; older consoles fail on a write of more than about
 _ESCAPES: Final = 0x1 | 0x4  # ENABLE_PROCESSED_OUTPUT, ENABLE_VIRTUAL_TERMINAL_PROCESSING
 _COOKED: Final = 0x1 | 0x2 | 0x4 | 0x200  # ENABLE_PROCESSED_INPUT, _LINE_INPUT, _ECHO_INPUT, _VIRTUAL_TERMINAL_INPUT
 
+# wincontypes.h, and winuser.h for the keys
+_KEY_EVENT: Final = 0x1
+_ALT, _CTRL, _SHIFT, _ENHANCED = 0x1 | 0x2, 0x4 | 0x8, 0x10, 0x100
+_IN_CODE_PAGE: Final = 0x04000000  # ALTNUMPAD_BIT
+_ALT_KEY, _LEFT_KEY, _INSERT_KEY = 0x12, 0x25, 0x2D
+_EDITING_KEYS: Final = {0x23: "\x1b[F", 0x24: "\x1b[H", _LEFT_KEY: "\x1b[D", 0x27: "\x1b[C", 0x2E: "\x1b[3~"}
+
 _writing: Final = threading.RLock()  # one thread must not restore the mode while another writes
+
+
+class _InputRecord(ctypes.Structure):
+    """INPUT_RECORD, with the fields of a KEY_EVENT_RECORD."""
+
+    _fields_ = (
+        ("kind", ctypes.c_uint16),
+        ("is_down", ctypes.c_int32),
+        ("repeats", ctypes.c_uint16),
+        ("key", ctypes.c_uint16),
+        ("scan_code", ctypes.c_uint16),
+        ("unit", ctypes.c_uint16),
+        ("modifiers", ctypes.c_uint32),
+    )
 
 
 def is_console(descriptor: int) -> bool:
@@ -47,6 +68,9 @@ def enable_escapes(descriptor: int) -> Iterator[bool]:
 @contextmanager
 def enable_raw_input(descriptor: int) -> Iterator[None]:
     """Deliver each character at once and without echo within the block, Ctrl-C included.
+
+    The classic console then does not paste at Ctrl-V. With processed input it would, but it would also remove the tabs
+    of any paste, and replace its curly quotes and dashes (microsoft/terminal, ``FilterCharacterOnPaste``).
 
     Raises:
         OSError: the console rejects this mode.
@@ -80,19 +104,44 @@ def write_utf8(descriptor: int, data: memoryview) -> None:
         wide.wipe()
 
 
-def read_unit(descriptor: int) -> str:
-    """Wait for the next UTF-16 unit in raw mode.
+def read_keys(descriptor: int) -> list[str]:
+    """Wait for the next key in raw mode, and return it as often as it has repeated.
 
-    Keys without a character, such as arrows, are skipped.  `msvcrt.getwch` reports them as ``à`` and a letter.
+    It is a UTF-16 unit, or the escape sequence that a terminal has for an editing key, which `ReadConsoleW` would skip.
 
     Raises:
         OSError: the console is gone.
-        KeyboardInterrupt: Ctrl-Break ended the read.
     """
-    unit, count = ctypes.c_uint16(), ctypes.c_uint32()
-    _check(_load_kernel().ReadConsoleW(_get_handle(descriptor), ctypes.byref(unit), 1, ctypes.byref(count), None))
-    if not count.value:
-        raise KeyboardInterrupt
+    record, count = _InputRecord(), ctypes.c_uint32()
+    while True:
+        _check(_load_kernel().ReadConsoleInputW(_get_handle(descriptor), ctypes.byref(record), 1, ctypes.byref(count)))
+        if count.value and record.kind == _KEY_EVENT and (key := _translate_key(record)):
+            return [key] * max(record.repeats, 1)
+
+
+def _translate_key(record: _InputRecord) -> str:
+    """The text of a key event; empty if it has none."""
+    if not record.is_down:
+        return _translate_alt_code(record) if record.key == _ALT_KEY and record.unit else ""
+    if record.unit:
+        return chr(record.unit)
+
+    # With Alt, the keypad's keys are the digits of a character's code.
+    if record.modifiers & _ALT and not record.modifiers & _ENHANCED:
+        return ""
+    if record.key == _INSERT_KEY and record.modifiers & _SHIFT:
+        return "\x1b[2;2~"
+    if record.key == _LEFT_KEY and record.modifiers & _CTRL:
+        return "\x1b[1;5D"
+    return _EDITING_KEYS.get(record.key, "")
+
+
+def _translate_alt_code(record: _InputRecord) -> str:
+    """The character that comes when Alt is released: one typed by its code, or pasted and not on the keyboard."""
+    if not record.modifiers & _IN_CODE_PAGE:
+        return chr(record.unit)
+    code, unit = int(record.unit).to_bytes(2).lstrip(b"\0"), ctypes.c_uint16(0xFFFD)
+    _load_kernel().MultiByteToWideChar(_load_kernel().GetConsoleOutputCP(), 0, code, len(code), ctypes.byref(unit), 1)
     return chr(unit.value)
 
 

@@ -53,7 +53,7 @@ def load_identities(
         return _read_key_file(session, key)
     kinds = {stanza.arguments[0] for stanza in stanzas}
     if "scrypt" in kinds:
-        phrase = _read_piped_secret(session) or session.prompts.secret(f"Passphrase for {path}")
+        phrase = _read_piped_secret(session) or session.prompts.passphrase(f"Passphrase for {path}")
         return [*map(Passphrase, reveal_unicode_variants(phrase))]
     if "X25519" in kinds and session.can_prompt_at_terminal:
         return [prompt_for_sheets(session)]
@@ -87,7 +87,8 @@ def _is_sheet(text: str) -> bool:
 
 def _ask_key_passphrase(session: Session, where: str) -> Sequence[bytes]:
     try:
-        return reveal_unicode_variants(_read_piped_secret(session) or session.prompts.secret(f"Passphrase for {where}"))
+        phrase = _read_piped_secret(session) or session.prompts.passphrase(f"Passphrase for {where}")
+        return reveal_unicode_variants(phrase)
     except InteractionNotAllowedError:
         raise AuthenticationError(
             f"{where} is protected by a passphrase, but prompting is not possible",
