@@ -161,5 +161,10 @@ def test_a_key_on_one_line_is_masked_with_its_newlines_restored(value: bytes) ->
         assert _KEY_LINES[1] not in masker.mask_text(printed)
 
 
+def test_a_line_of_an_openvpn_key_on_one_line_is_masked() -> None:
+    value = _ESCAPED_KEY.replace(b"PRIVATE KEY", b"OpenVPN tls-crypt-v2 client key")
+    assert _masker(value).mask_text(_KEY_LINES[1]) == _MASK
+
+
 def test_an_escaped_newline_outside_a_key_is_not_restored() -> None:
     assert _masker(rb"ordinary\nsentence").mask_text(b"an ordinary sentence") == b"an ordinary sentence"

@@ -11,7 +11,7 @@ from urllib.parse import quote
 from factorywager.addons.broker.credential import BrokerCredential
 from factorywager.addons.broker.placeholders.parts import PATH, USER
 from factorywager.addons.broker.placeholders.substitution import list_substitutions
-from factorywager.matching.escaped_keys import list_unescaped_keys
+from factorywager.matching.escaped_keys import list_readings
 
 _MIN_SECRET_BYTES: Final = 8  # a shorter value appears in many responses by chance
 _MIN_ID_BYTES: Final = 16  # bytes; a shorter user name or path segment is likely an ordinary word
@@ -22,10 +22,9 @@ def build_replacements(credential: BrokerCredential) -> dict[bytes, bytes]:
     replacements: dict[bytes, bytes] = {}
     for substitution in list_substitutions(credential.placeholder):
         value = substitution.read_value(credential) or b""
-        for key in list_unescaped_keys(value):
-            replacements |= _list_encodings(key, substitution.text)
         if substitution.place != USER or len(value) >= _MIN_ID_BYTES:
-            replacements |= _list_encodings(value, substitution.text)
+            for reading in list_readings(value):
+                replacements |= _list_encodings(reading, substitution.text)
         if substitution.place == PATH:  # Discord's answers have a webhook's token as a field of its own
             pairs = [*zip(value.split(b"/"), substitution.text.split(b"/"), strict=False)]
             for segment, other in [pair for pair in pairs if len(pair[0]) >= _MIN_ID_BYTES] or pairs[-1:]:
