@@ -26,7 +26,7 @@ def read(keys: str, purpose: Purpose = "value") -> str:
         for key in keys + "\r":
             assert not ended
             if key == PAUSE:
-                typed.stray_keys.note_pause()
+                typed.pause()
             else:
                 ended = any(typed.add(byte) for byte in key.encode())
         assert ended
@@ -44,6 +44,7 @@ _MEANT = {
     "esc, paste": ESC + paste("abc"),
     "esc, enter": "abc" + ESC,
     "focus": "a" + FOCUS + "bc" + FOCUS,
+    "alt-letters around a paste": PAUSE + ESC + "v" + paste("abc") + ESC + "x",
     "alt-tab": ESC + "\t" + paste("abc"),
     "keys that move nothing": LEFT + HOME + "a" + UP + RIGHT + END + DELETE + "\x1bOP\x1b[15~bc",
     "left at the end": "abc" + LEFT,
@@ -70,6 +71,8 @@ _UNCLEAR = {
     "home, paste": "bc" + HOME + paste("a"),
     "home, delete": paste("xabc") + HOME + DELETE,
     "esc or alt, letter": ESC + "abc",
+    "esc, letter, paste": ESC + PAUSE + "a" + paste("bc"),
+    "alt-b, alt-d": paste("a bc") + ESC + "b" + ESC + "d",
     "esc between pastes": paste("wrong") + ESC + paste("abc"),
     "alt-backspace": "wrong" + ESC + BACKSPACE + "abc",
     "alt-bracket": "abc" + ESC + "[",

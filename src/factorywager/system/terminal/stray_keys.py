@@ -20,6 +20,7 @@ _END: Final = re.compile(rb"\x1b(?:[\[O]F|\[[48]~)")
 # Home, and Left with a modifier. Esc alone leaves insert mode in vi, and clears the line on Windows.
 _FAR_LEFT: Final = re.compile(rb"\x1b(?:[\[O][0-9;]*[HDd]|\[[17](?:;[0-9]+)?~)?")
 _DELETE: Final = re.compile(rb"\x1b\[3(?:;[0-9]+)?~")
+_ALT_LETTER: Final = re.compile(rb"\x1b[a-z]")
 _SHIFT_INSERT: Final = b"\x1b[2;2~"
 # Other cursor keys, function keys, Shift-Tab, Alt-Tab, and the terminal's reports of focus, mouse and cursor.
 _IDLE: Final = re.compile(
@@ -35,6 +36,8 @@ class StrayKeys:
         self._open_tab: int | None = None  # a tab that no text has followed yet
         self._cursor_distance = 0  # at most this far from the end, in an editor that had obeyed the cursor keys
         self._awaits_paste = False
+        self._has_typed_text = False
+        self._has_alt_letter = False
 
     def mark(self, position: int = 0) -> None:
         """Record that the input is unclear until it is erased back to this position."""
@@ -45,8 +48,8 @@ class StrayKeys:
         """Ctrl-V or Shift-Insert has reached us, so the terminal has pasted nothing for it."""
         self._awaits_paste = True
 
-    def note_sequence(self, sequence: bytes, size: int) -> None:
-        """A key has sent this escape sequence, which the prompt drops."""
+    def note_sequence(self, sequence: bytes, size: int, *, had_pause: bool = False) -> None:
+        """A key has sent this escape sequence, which the prompt drops. With a pause in it, it may be two keys."""
         if _LEFT.fullmatch(sequence):
             self._cursor_distance = min(self._cursor_distance + 1, size)
         elif _RIGHT.fullmatch(sequence):
@@ -59,6 +62,10 @@ class StrayKeys:
             self._note_change()
         elif sequence == _SHIFT_INSERT:
             self.note_paste_key()
+        elif _ALT_LETTER.fullmatch(sequence) and not had_pause:  # a shell moves or edits by words with some of them
+            self._note_change()
+            self._cursor_distance = size
+            self._has_alt_letter = True
         elif not _IDLE.fullmatch(sequence):  # it may stand for a character: Esc and a letter, or a digit of the keypad
             self.mark()
 
@@ -66,6 +73,7 @@ class StrayKeys:
         """A byte was added outside a marked paste."""
         self._note_change()
         self._awaits_paste = False
+        self._has_typed_text = True
 
         if byte >= ord(" "):
             self._open_tab = None
@@ -99,11 +107,15 @@ class StrayKeys:
             self._first = None
         if not size:
             self._cursor_distance = 0
-            self._awaits_paste = False
+            self._awaits_paste = self._has_typed_text = self._has_alt_letter = False
 
     def check(self) -> None:
         """Raise an `ArgumentValueError` if the input may not be what was meant."""
         self.note_pause()
+        # A slow connection delivers Esc and a typed letter together, as Alt and that letter would come.
+        if self._has_alt_letter and self._has_typed_text:
+            self.mark()
+
         if self._awaits_paste:
             way = "a right click" if os.name == "nt" else "the terminal's menu, Ctrl-Shift-V or Command-V"
             raise ArgumentValueError(
@@ -112,7 +124,7 @@ class StrayKeys:
             )
         if self._first is not None:
             raise ArgumentValueError(
-                "received a stray key, such as Tab, Esc, Ctrl-V or an arrow; the input was discarded",
+                "received a stray key, such as Tab, Esc, Alt, Ctrl-V or an arrow; the input was discarded",
                 hint="try again without it; Backspace erases a character, and Ctrl-U erases everything",
             )
 

@@ -146,7 +146,7 @@ class Terminal:
                         offset += 1
                     has_extra_lines = _NOT_NEWLINE.search(chunk.view, offset, size) is not None
 
-                    typed.stray_keys.note_pause()
+                    typed.pause()
                     if typed.awaits_part and not ended:
                         typed.awaits_part = False
                         self.write(_NEXT_PART_NOTE)

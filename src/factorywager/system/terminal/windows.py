@@ -160,7 +160,7 @@ class Console:
             self.write(_ERASE if key == _BACKSPACE else key)
 
         if key == "\t" and not self._keys.kbhit():
-            typed.stray_keys.note_pause()
+            typed.pause()
         # It has erased one character, but elsewhere on Windows it erases a word.
         if key == _CTRL_BACKSPACE and typed.size:
             typed.stray_keys.mark()
