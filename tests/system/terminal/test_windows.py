@@ -31,7 +31,7 @@ class Keyboard:
         self.now = max(self.now, arrival)
         return key
 
-    def sleep(self, seconds):
+    def advance(self, seconds):
         self.now += seconds
 
 
@@ -52,7 +52,7 @@ def connect(monkeypatch):
         monkeypatch.setattr(windows, "enable_raw_input", nullcontext)
         monkeypatch.setattr(windows, "write_utf8", lambda *_: None)
         monkeypatch.setattr(windows, "read_keys", lambda _: [keyboard.getwch()])
-        monkeypatch.setattr(windows, "time", keyboard)
+        monkeypatch.setattr(windows, "time", SimpleNamespace(sleep=keyboard.advance))
         monkeypatch.setattr(windows, "Deadline", Window)
         with monkeypatch.context() as patch:
             patch.setitem(sys.modules, "msvcrt", keyboard)
