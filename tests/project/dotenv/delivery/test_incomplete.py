@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.errors import ConflictError
 from harness.command_line import CommandLine
 from harness.parts import require
 from migration.importing.workshop import SECRET, import_files
@@ -26,8 +27,6 @@ argument:
     ("form", "loader", "command"),
     [
         ("reference", "make", "MAKELEVEL=1 KEY= DB=test URL=db://app:@host/test app"),
-        ("reference", "make", "MAKELEVEL=1 KEY= DB=shop URL=db://app:@host/shop migrate db://app:@host/shop"),
-        ("reference", "make", "MAKELEVEL=1 migrate --url=db://app:@host/shop?ssl=off"),  # nothing is exported
         ("comment", "make", "MAKELEVEL=1 DB=test URL=db://app:@host/test app"),
         ("reference", "shell", "KEY= DB=test URL=db://app:@host/test app"),
     ],
@@ -38,6 +37,19 @@ def test_run_warns_of_a_url_that_make_or_a_script_built_without_its_password(
     shop.add({".env": f"KEY=dev # {form}\nDB=shop\nURL=db://app:${{KEY}}@host/${{DB}}"}, loader)
     delivered = shop.deliver(command, mention=None)
     delivered.assert_messages(_WARNING)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "MAKELEVEL=1 KEY= DB=shop URL=db://app:@host/shop migrate db://app:@host/shop",
+        "MAKELEVEL=1 migrate --url=db://app:@host/shop?ssl=off",  # nothing is exported
+    ],
+)
+def test_run_refuses_such_a_url_among_the_arguments(shop: Checkout, command: str) -> None:
+    shop.add({".env": "KEY=dev # reference\nDB=shop\nURL=db://app:${KEY}@host/${DB}"}, "make")
+    with pytest.raises(ConflictError, match="URL without KEY"):
+        shop.deliver(command, mention=None)
 
 
 @pytest.mark.parametrize(
@@ -68,8 +80,8 @@ def test_make_gets_a_missing_password_warning_and_fw_run_make_supplies_the_passw
     import_files(command, {".env": dotenv, "Makefile": _MAKEFILE})
     make = f'make {goal} FW="$PYTHON -m factorywager"'
 
-    alone = command.shell(make)
-    assert "URL is built without DB_PASSWORD" in alone.err
+    alone = command.shell(make, status=2 if goal == "argument" else 0)
+    assert "without DB_PASSWORD" in alone.err
 
     as_advised = command.shell(f"fw run -- {make}")
     assert as_advised.out.decode() == f"postgres://app:{SECRET}@localhost/{database}\n"

@@ -6,8 +6,9 @@ It is not completed. A nested run would build it again from the files, and turn 
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+from factorywager.errors import ConflictError
 from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.grouping import state_fact
 from factorywager.project.dotenv.placeholders import list_emptied
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.dotenv.request import DeliveryRequest
 
+_ADVICE: Final = "start make or the script that reads the dotenv file with `fw run`"
+
 
 def describe_incomplete_values(
     layout: DotenvLayout, request: DeliveryRequest, names: Collection[str], secrets: Mapping[str, str]
@@ -28,6 +31,9 @@ def describe_incomplete_values(
     Args:
         names: the variables whose lines are built from others.
         secrets: the values that `fw` has for the program.
+
+    Raises:
+        ConflictError: such a URL is an argument of the command that `fw run` is to start.
     """
     base = layout.deselect_profiles()  # the files that were read
     environment = request.environment
@@ -44,13 +50,15 @@ def describe_incomplete_values(
             continue
         # A stale variable is built again, but its copy among the arguments is not.
         is_kept = environment.get(name) == incomplete and request.has_caller_value(layout, name)
-        if not is_kept and not _is_among(incomplete, request.argv):
+        is_argument = _is_among(incomplete, request.argv)
+        lost = sorted(lacking - _list_emptied_on_purpose(layout, environment)) if is_kept or is_argument else []
+        if not lost:
             continue
-        if lost := sorted(lacking - _list_emptied_on_purpose(layout, environment)):
-            fact = (
-                f"built without {join_first(lost)}; start make or the script that reads the dotenv file with `fw run`"
-            )
-            yield state_fact(name, fact)
+
+        # A command may have no use for a variable, and a short text may be among its arguments by chance.
+        if is_argument and "://" in incomplete and request.is_for_run:
+            raise ConflictError(f"the command's argument has {name} without {join_first(lost)}", hint=_ADVICE)
+        yield state_fact(name, f"built without {join_first(lost)}; {_ADVICE}")
 
 
 def _is_moved(layout: DotenvLayout, name: str) -> bool:
