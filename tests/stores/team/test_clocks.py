@@ -10,6 +10,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.model import Ref
+from factorywager.project.team import known_copies
 from factorywager.stores.team import unlocked_file
 from rules.local_team import NEEDS_ATTENTION, NEW, OTHER, load_team
 
@@ -122,13 +123,10 @@ def test_own_change_is_not_called_older_than_a_value_from_a_fast_clock(team, has
     assert "to share yours" in team.carol.fw("get API_KEY").unwrapped
 
 
-@pytest.mark.external
-@pytest.mark.parametrize(("hours", "status", "kept"), [(0, 0, NEW), (2, NEEDS_ATTENTION, MINE)])
-def test_sync_with_the_newer_option_does_not_follow_a_date_in_the_future(team, hours, status, kept):
-    team.declare('[sync.team]\nstore = "team"')
-    team.alice.fw("allow")
-    team.alice.fw("set API_KEY", stdin=MINE)
-    with clock_ahead(hours):
-        team.carol.fw("set API_KEY --store team", stdin=NEW)
-    team.alice.fw("store sync --newer API_KEY", status=status)
-    assert team.alice.read_own("") == kept
+@pytest.mark.parametrize(("lineage", "changed_side"), [(["second", "first"], "team"), (["other"], "unknown")])
+def test_line_with_an_earlier_date_outdates_a_copy_only_if_it_has_replaced_it(lineage, changed_side):
+    """For a copy that is locked, so that its value cannot be compared."""
+    now = datetime.now(UTC)
+    known_copies.record_copies("vault", {TOKEN: (now, now)}, {TOKEN: ["first"]})
+    path = known_copies.locate_records("vault", [TOKEN])[TOKEN]
+    assert known_copies.find_changed_side(path, (now, now - timedelta(hours=2)), lineage) == changed_side
