@@ -146,6 +146,17 @@ def test_a_block_may_be_pasted_line_by_line(block, newline):
     assert read("\r".join(paste(line + newline) for line in block.split("\n"))) == block
 
 
+def test_enter_adds_no_empty_line_after_a_part_that_ends_with_a_newline():
+    begin, body, end = _BLOCK.split("\n")
+    assert read(paste(f"{begin}\r{body}\r") + "\r" + paste(end)) == _BLOCK
+
+
+def test_parts_with_different_newlines_are_rejected():
+    begin, body, end = _BLOCK.split("\n")
+    with pytest.raises(ArgumentValueError, match="empty line"):
+        read(paste(begin) + "\r" + paste(f"{body}\r\r{end}"))
+
+
 def test_a_second_enter_rejects_a_pasted_part_of_a_block():
     with pytest.raises(ArgumentValueError, match="no END line"):
         read(paste(_BLOCK[:55]) + "\r")
