@@ -36,3 +36,29 @@ def test_a_server_is_not_told_to_link_a_secret_that_only_development_has(tmp_pat
 
     # Where the profile may have the value, it does need a line.
     assert "Turborepo does not get SESSION_SECRET" in server.fw("run --profile default,production -- true").err
+
+
+_URL = "DATABASE_URL=postgres://app:${API_KEY}@${DB_HOST}/shop\n"
+
+
+@pytest.mark.parametrize(
+    ("line", "status"),
+    [(_URL.replace("${DB_HOST}", "live"), 22), ("DB_HOST=live\n", 22), (_URL, 0), ("PORT=80\n", 0)],
+)
+def test_a_push_names_a_secret_that_a_server_would_build_from_developments_line(tmp_path, line, status):
+    alice = User(tmp_path / "alice")
+    files = {
+        ".gitignore": ".env\n*.local\n",
+        ".env": f"API_KEY=dev-5Hd1cV82nPq6Tz\nDB_HOST=localhost\n{_URL}",
+        ".env.production.local": _FILES[".env.production"] + line,
+    }
+    write_project(alice, alice.home / "shop", files)
+    for command in ("import .env .env.production.local", "team init alice", "allow --profile production"):
+        alice.fw(command)
+    pushed = alice.fw("team push --yes --profile production", status=status)
+    assert ("skipped DATABASE_URL" in pushed.err) == bool(status)
+
+    local = alice.directory / ".env.production.local"
+    local.write_text(local.read_text().replace(line, ""))
+    (alice.directory / ".env.production").write_text(line)
+    assert "skipped" not in alice.fw("team push --yes --profile production").err
