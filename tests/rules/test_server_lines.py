@@ -20,9 +20,17 @@ _FILES = {
 }
 
 
-def test_a_server_is_not_told_to_link_a_secret_that_only_development_has(tmp_path):
+_COMPOSE_FILES = {
+    ".gitignore": ".env\n",
+    ".env": _FILES[".env"] + "HOST=localhost\n",
+    ".env.production": _FILES[".env.production"] + "HOST=live\n",
+    "compose.yaml": "services:\n  web:\n    image: shop\n    env_file: .env\n",
+}
+
+
+def _clone_on_server(tmp_path, files):
     alice, server = User(tmp_path / "alice"), User(tmp_path / "server")
-    write_project(alice, alice.home / "shop", _FILES)
+    write_project(alice, alice.home / "shop", files)
     alice.fw("import .env .env.production")
     for line in ("team init alice", "team push API_KEY SESSION_SECRET", "team push API_KEY --profile production"):
         alice.fw(line)
@@ -30,7 +38,27 @@ def test_a_server_is_not_told_to_link_a_secret_that_only_development_has(tmp_pat
     commit(alice)
     server.shell(f"git clone -q {alice.directory} shop")
     server.directory = server.home / "shop"
+    return server
 
+
+@pytest.mark.parametrize(
+    ("files", "hint"),
+    [({}, "run `fw setup --profile production`"), ({"Makefile": "include .env\n"}, "from .env.production to the end")],
+)
+def test_compose_does_not_start_a_servers_container_without_a_setting(tmp_path, files, hint):
+    server = _clone_on_server(tmp_path, {**_COMPOSE_FILES, **files})
+    server.fw("setup --profile production")
+    with (server.directory / ".env.production").open("a") as file:
+        file.write("REGION=eu\n")
+
+    refused = server.fw("run --profile production -- docker compose up", status=12).err
+    assert "the web container would not get" in refused
+    assert hint in " ".join(refused.split())
+    assert server.fw("run --profile production -- printenv REGION").text == "eu\n"
+
+
+def test_a_server_is_not_told_to_link_a_secret_that_only_development_has(tmp_path):
+    server = _clone_on_server(tmp_path, _FILES)
     assert "warning" not in server.fw("setup --profile production").err
     assert server.fw("run --profile production -- true").err == ""
 
