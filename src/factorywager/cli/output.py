@@ -378,7 +378,7 @@ def is_new_notice(text: str, *, mark_seen: bool) -> bool:
     if state is None:
         return True
     directory = f"{state}{os.sep}notices"
-    path = f"{directory}{os.sep}{crc32(text.encode()):08x}"
+    path = f"{directory}{os.sep}{crc32(text.encode(errors='surrogatepass')):08x}"
     if os.path.lexists(path):
         return False
     if mark_seen:

@@ -7,7 +7,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from factorywager.errors import ArgumentValueError
+
 _BARE_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")
+_UNDECODED_BYTE: Final = re.compile(r"[\ud800-\udfff]")  # as Python decodes a path that is not UTF-8
 
 
 def write_document(table: Mapping[str, object]) -> str:
@@ -21,12 +24,21 @@ def format_toml_key(name: str) -> str:
 
 
 def format_toml_value(value: object) -> str:
-    """Return a value as TOML, on one line."""
+    """Return a value as TOML, on one line.
+
+    Raises:
+        ArgumentValueError: it has a path that is not UTF-8.
+    """
     if isinstance(value, Mapping):
         return f"{{ {', '.join(_list_pairs(value))} }}" if value else "{}"
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, str):
+        if _UNDECODED_BYTE.search(value):
+            raise ArgumentValueError(
+                f"cannot write the name {value!a} to a TOML file, because it is not valid UTF-8",
+                hint="rename that file or folder, and run the command again",
+            )
         return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")  # TOML escapes DEL, JSON does not
     if isinstance(value, Sequence):
         return f"[{', '.join(map(format_toml_value, value))}]"

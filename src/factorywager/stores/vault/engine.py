@@ -310,7 +310,13 @@ def _connect(path: str) -> apsw.Connection:
     try:
         # NOFOLLOW: a symbolic link in the file's place must not lead elsewhere.
         flags = apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_NOFOLLOW
-        return apsw.Connection(path, flags=flags)  # type: ignore[no-any-return]
+        try:
+            return apsw.Connection(path, flags=flags)  # type: ignore[no-any-return]
+        except UnicodeEncodeError:  # the path is not UTF-8, and only a URI can have such bytes
+            from pathlib import Path
+
+            uri = Path(path).absolute().as_uri()
+            return apsw.Connection(uri, flags=flags | apsw.SQLITE_OPEN_URI)  # type: ignore[no-any-return]
     except apsw.Error as error:
         raise translate(error, path) from None
 
