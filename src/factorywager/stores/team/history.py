@@ -58,7 +58,7 @@ def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
 
 def list_unsettled_lines(contents: TeamFileContents) -> set[str]:
     """Return the IDs of the entries' lines beside which git has left a version that they have replaced."""
-    unsettled = set()
+    unsettled: set[str] = set()
     for names, lines in contents.lines.items():
         versions = {line.identity: line for line in lines if not line.is_separator}
         if len(versions) > 1 and is_entry(names):
