@@ -15,7 +15,7 @@ from factorywager.errors import ArgumentValueError
 from factorywager.system.terminal import unix
 from harness.command_line import CommandLine
 from harness.parts import require_package
-from harness.terminal import Terminal
+from harness.terminal import Terminal, at_terminal
 
 pytestmark = pytest.mark.posix("pseudo-terminals")
 
@@ -198,3 +198,13 @@ def test_a_paste_that_arrives_line_by_line_is_read_to_its_end(value, monkeypatch
     with pytest.raises(ArgumentValueError, match="several lines"):
         unix.Terminal()._read_hidden(unix.Deadline(60), SimpleNamespace(resumed=False))
     assert lines == []
+
+
+def test_setup_stores_a_password_that_is_pasted_after_ctrl_v(command):
+    (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.DB_PASSWORD]\n')
+    terminal = at_terminal(command, "setup", TERM="xterm")
+    for question in ("Value for DB_PASSWORD: ", "Type it again: "):
+        terminal.expect(question)
+        terminal.type("\x16\x1b[200~made-up-7Qb2\x1b[201~\r")
+    assert terminal.end() == 0
+    assert command.fw("get -n DB_PASSWORD").text == "made-up-7Qb2"
