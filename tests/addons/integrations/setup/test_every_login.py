@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from pathlib import Path
@@ -15,7 +16,7 @@ from harness.servers.git_server import GitServer, basic
 
 from .conftest import Helpers
 from .integrating import prepared
-from .programs import Place
+from .programs import Place, rustup_home
 
 pytestmark = pytest.mark.external
 
@@ -265,3 +266,44 @@ def test_the_setup_stops_if_a_profile_would_inherit_other_keys(place: Place) -> 
     file = place.write("aws/credentials", text)
     assert "inherits" in place.fw("integrate aws", status=12).err
     assert file.read_text() == text
+
+
+# --- tools that spell a name differently than their files may -----------------------------------
+
+
+@pytest.mark.parametrize("key", ["index.docker.io", "registry-1.docker.io"])
+def test_skopeo_gets_docker_hubs_login_under_any_of_its_names(place: Place, key: str) -> None:
+    ask = [*require("skopeo"), "login", "--get-login", "docker.io"]  # reads only files and helpers
+    document = {"auths": {key: {"auth": basic("ada", TOKEN).split()[1]}}}
+    file = place.write("docker/config.json", json.dumps(document))
+    assert place.run(ask) == "ada\n"
+
+    place.fw("integrate docker")
+    assert place.run(ask) == "ada\n"
+    place.fw("integrate docker --undo")
+    assert json.loads(file.read_text()) == document
+
+
+@pytest.mark.parametrize("index", ["https://LocalHost:443/Index", "sparse+https://LocalHost:443/Index/"])
+def test_cargo_finds_the_token_of_an_index_that_it_spells_differently(place: Place, index: str) -> None:
+    require("cargo")
+    place.write("cargo/config.toml", f'[registries.a]\nindex = "{index}"\n')
+    text = f'[registries.a]\ntoken = "{TOKEN}"\n'
+    file = place.write("cargo/credentials.toml", text)
+    place.fw("integrate cargo")
+    place.fw("integrate cargo --undo")
+    assert file.read_text() == text
+
+    place.fw("integrate cargo")
+    place.run(["cargo", "logout", "--registry", "a"], RUSTUP_HOME=rustup_home())  # it needs no server
+    assert place.helpers.names() == []
+
+
+def test_the_setup_stops_at_a_host_that_terraform_spells_differently(place: Place) -> None:
+    block = f'credentials "HOST" {{\n  token = "{TOKEN}"\n}}\n'
+    place.write("terraformrc", block.replace("HOST", "TF.Example.com:443"))
+    assert "write that host as tf.example.com" in place.fw("integrate terraform", status=12).err
+
+    place.write("terraformrc", block.replace("HOST", "tf.example.com"))
+    place.fw("integrate terraform")
+    assert place.helpers.names() == ["terraform:tf.example.com"]

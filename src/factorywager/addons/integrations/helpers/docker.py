@@ -22,6 +22,7 @@ _NO_USER: Final = "no credentials username"
 
 # Docker Hub is known by the first, and podman calls it the last.
 _HUB: Final = ("https://index.docker.io/v1/", "index.docker.io", "docker.io")
+HUB_SERVER: Final = "registry-1.docker.io"  # podman also takes a login for this host as Docker Hub's
 
 
 def reads(words: Sequence[str]) -> bool:
@@ -42,9 +43,10 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     server = data.decode("utf-8", "surrogateescape").strip()
     if not server:
         return _error_reply(_NO_SERVER)
-    return CredentialRequest(
-        "docker", "get" if action == "get" else "erase", _registry_aliases(server), None, single_user=True
-    )
+    places = _registry_aliases(server)
+    if action == "get" and server == _HUB[-1]:
+        places += (HUB_SERVER,)
+    return CredentialRequest("docker", "get" if action == "get" else "erase", places, None, single_user=True)
 
 
 def _parse_store_request(data: bytes) -> CredentialRequest | ToolReply:

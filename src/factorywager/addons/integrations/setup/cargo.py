@@ -40,6 +40,7 @@ _DEFAULT: Final = re.compile(rf"""{_KEY}\s*=\s*\[\s*["']cargo:token["'],?\s*\]""
 _OWN: Final = re.compile(rf"""(?:(,)|(?<=\[))\s*["'][^"'\n]*{PROGRAM}["'](\s*,)?""")  # an element of a list
 _TOKEN_COMMENT: Final = re.compile(r"""\s*token\s*=\s*(?:"[^"\\]*"|'[^']*')\s*(#.*)""", re.DOTALL)
 _PATH: Final = re.compile(rf"/[\w/.+@%:,-]*/{PROGRAM}")  # cargo takes what follows a space for an option
+_HTTP_URL: Final = re.compile(r"(https?)://([^/]*@)?([^/]*)(.*)", re.IGNORECASE | re.DOTALL)
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
@@ -180,9 +181,19 @@ def _spell_table(table: tuple[str, ...]) -> list[str]:
     return [".".join(table), *(f'registries."{name}"' for name in table[1:])]
 
 
+def _normalize_index(index: str) -> str:
+    """Return an index as cargo gives it to a provider. It respells only a git index over HTTP, not a sparse one."""
+    url = _HTTP_URL.fullmatch(index)
+    if url is None:
+        return index
+    scheme, login, host, path = url.groups("")
+    default_port = ":443" if scheme.lower() == "https" else ":80"
+    return f"{scheme.lower()}://{login}{host.lower().removesuffix(default_port)}{path}"
+
+
 def _find_entry_name(index: str, stored_names: Sequence[str]) -> str | None:
     """Return a registry's entry. That for ``sparse+https://a.example/`` may be named after ``https://a.example``."""
-    for spelling in (index, index.removeprefix("sparse+").rstrip("/")):
+    for spelling in (_normalize_index(index), index, index.removeprefix("sparse+").rstrip("/")):
         name = format_credential_name("cargo", spelling)
         if name in stored_names:
             return name
@@ -221,7 +232,7 @@ def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tupl
         if place is not None and re.match(r"\s*token\s*=", line):
             token = str(_read(line, path)["token"])
             # An entry is named after the index, so two accounts there would end up with one token.
-            if values.setdefault(format_credential_name("cargo", place), token) != token:
+            if values.setdefault(format_credential_name("cargo", _normalize_index(place)), token) != token:
                 raise setting_conflict_error(path, "two registries with the same index have different tokens")
             if (comment := _TOKEN_COMMENT.match(line)) and should_keep_comment(comment[1]):
                 left.append(comment[1])

@@ -12,7 +12,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from factorywager.errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError, ConflictError
 from factorywager.flow import Flow
 from factorywager.model.credential_request import format_credential_name
 from factorywager.system.files.exchange import read_if_exists
@@ -96,6 +96,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             )
 
     tokens, saved_tokens = _extract_tokens(tokens, paths[2])
+    for host, _ in configured_tokens + saved_tokens:
+        _reject_other_spelling(host)
     # What `terraform login` has written takes precedence (`Merge` in cliconfig.go), so it comes last.
     removed = [(format_credential_name("terraform", host), token) for host, token in configured_tokens + saved_tokens]
     script = build_launcher(paths[1], helper, program)
@@ -130,6 +132,16 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
         return bool(json.loads(output)["token"] == login.value)
 
     return (LoginCall((paths[1], "get", login.entry.removeprefix("terraform:")), check_output),)
+
+
+def _reject_other_spelling(host: str) -> None:
+    """Terraform asks a helper with the host in lower case and without the default port (svchost, `ForComparison`)."""
+    asked = host.lower().removesuffix(":443")
+    if host != asked:
+        raise ConflictError(
+            f"terraform would not find the token for {host} in the store; nothing was changed",
+            hint=f"write that host as {asked} in terraform's files, then try again",
+        )
 
 
 def _extract_tokens(text: str | None, path: str) -> tuple[str | None, list[tuple[str, str]]]:
