@@ -45,6 +45,7 @@ MAY_START = {
     "addons/forwarding/endpoint.py",  # ssh and the user's command keep the terminal, which `start` takes away
     "addons/forwarding/ssh_line.py",  # so does `ssh -G`, whose `Match exec` commands may prompt
     "addons/bench/launcher_child.py",
+    "addons/integrations/helpers/git_eraser.py",  # runs without this package, whose import would delay the erasure
     "testing/secret_service/fake.py",  # the kit for tests, which stands outside the layers
 }
 IMPORTS_OS = r"\b(import|from) os\b"

@@ -93,7 +93,7 @@ def test_docker_and_podman_find_docker_hub_under_each_others_name() -> None:
     hub, podman = (asked("docker", "get", data=name) for name in ("https://index.docker.io/v1/", "docker.io"))
     assert isinstance(hub, CredentialRequest)
     assert isinstance(podman, CredentialRequest)
-    assert set(hub.places) == set(podman.places)
+    assert {*hub.places, "registry-1.docker.io"} == set(podman.places)
 
 
 def test_git_helper_accepts_a_request_with_crlf_newlines() -> None:

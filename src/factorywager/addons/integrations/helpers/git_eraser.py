@@ -58,5 +58,6 @@ def _run_git(git: str, helper: str, action: str, request: bytes) -> bytes:
 
 if __name__ == "__main__":
     request = sys.stdin.buffer.read()
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # our helper waits until this is closed
+    # Our helper waits until standard output is closed. Standard error is the null device.
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
     erase_when_written(sys.argv[1], sys.argv[2], request)
