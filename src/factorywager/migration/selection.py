@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import chain, count
 from typing import Final, NamedTuple
 
 from factorywager.detection.common_words import is_common_word
@@ -338,12 +339,20 @@ def _separate_clashing_entries(chosen: Sequence[ChosenValue], named: Container[s
         named: the variables whose entries are given.
     """
     owners = {value.name: value.found.key for value in reversed(chosen)}
-    return [
-        value
-        if owners[value.name] == value.found.key or value.found.key in named or value.found.label in named
-        else value._replace(name=value.found.key)
-        for value in chosen
-    ]
+    separated = []
+    for value in chosen:
+        key = value.found.key
+        if owners[value.name] == key or key in named or value.found.label in named:
+            separated.append(value)
+            continue
+
+        # An item's fields may be called `Code` and `code`, and the key of the second is then the entry of the first.
+        name = key
+        if value.found.is_exported:
+            candidates = chain([key], (f"{key}[{number}]" for number in count(1)))
+            name = next(candidate for candidate in candidates if owners.setdefault(candidate, key) == key)
+        separated.append(value._replace(name=name))
+    return separated
 
 
 def _build_clash_error(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, declared: bool) -> ConflictError:

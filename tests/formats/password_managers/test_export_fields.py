@@ -105,3 +105,9 @@ def test_list_of_settings_counts_only_the_fields_that_it_has_named(command: Comm
     servers = [{"host": "a", "token": "pw-48213"} for _ in range(10)]
     (command.directory / "a.json").write_text(json.dumps({"servers": servers, "pet": "Rex"}))
     assert "servers[7].host, pet and 2 more: not secret" in command.fw("secret migrate a.json --secrets").err
+
+
+def test_fields_whose_labels_differ_only_in_case_are_both_stored(command: CommandLine) -> None:
+    (command.directory / "p.csv").write_text("name,password,Code,code\nbank,pw-1,first,second\n")
+    command.fw("secret migrate p.csv --secrets")
+    assert [command.fw("get", name).text for name in ("bank.code", "bank.code[1]")] == ["first\n", "second\n"]
