@@ -114,7 +114,7 @@ def title_other_secrets(
 def _claim_path(path: KeyPath, taken: set[str]) -> KeyPath:
     """Reserve a path, with a number after it if it is taken."""
     numbered = ((*path, number) for number in count(1))
-    free = next(each for each in chain([path], numbered) if join_key_path(each).casefold() not in taken)
+    free = next(other for other in chain([path], numbered) if join_key_path(other).casefold() not in taken)
     taken.add(join_key_path(free).casefold())
     return free
 
