@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
+import posixpath
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.usage.mode_files import is_mentioned, is_spelled_out, list_sources
@@ -40,16 +41,21 @@ def list_python_files(
             if path in old_table.others or is_spelled_out(suffix, code):
                 paths.append(path)
 
-        # The files of modes that were not imported. One for tests is read without a record.
-        for file in layout.files:
-            path = f"{folder}/{os.path.basename(file.path)}" if folder else os.path.basename(file.path)
-            if (
-                file.mode is None
-                or file.mode in _SUFFIXES
-                or path in table.files
-                or layout.resolve_path(path) != file.path
-            ):
-                continue
-            if TEST not in normalize_modes([file.mode]) and (path in old_table.others or is_mentioned(file.mode, code)):
+        for path, mode in _list_mode_files(layout, table, folder):
+            if path in old_table.others or is_mentioned(mode, code):
                 paths.append(path)
     return paths
+
+
+def _list_mode_files(layout: DotenvLayout, table: DotenvTable, folder: str) -> Iterator[tuple[str, str]]:
+    """Yield the path and mode of each file of a mode in ``folder`` that was not imported."""
+    for file in layout.files:
+        if file.mode is None or file.mode in _SUFFIXES:
+            continue
+        # The file for tests is read without a record.
+        if TEST in normalize_modes([file.mode]):
+            continue
+
+        path = posixpath.join(folder, os.path.basename(file.path))
+        if path not in table.files and layout.resolve_path(path) == file.path:
+            yield path, file.mode

@@ -63,12 +63,7 @@ def _has_python_loader(layout: DotenvLayout) -> bool:
 
 
 def _list_mode_files(layout: DotenvLayout, router: VariableRouter) -> list[DotenvFile]:
-    folders = {os.path.dirname(layout.resolve_path(path)) for path in layout.table.files}
-    candidates = [
-        file
-        for file in layout.files
-        if file.mode is not None and os.path.dirname(file.path) in folders and file not in layout.selected
-    ]
+    candidates = _list_unselected_mode_files(layout)
     if not candidates:
         return []
 
@@ -79,6 +74,15 @@ def _list_mode_files(layout: DotenvLayout, router: VariableRouter) -> list[Doten
     if is_local_start:
         files += [file for file in candidates if file.mode in _SECRET_PARTS and _was_loaded(layout, file)]
     return sorted(files, key=lambda file: (not is_for(file, TEST), not file.is_local))
+
+
+def _list_unselected_mode_files(layout: DotenvLayout) -> list[DotenvFile]:
+    folders = {os.path.dirname(layout.resolve_path(path)) for path in layout.table.files}
+    return [
+        file
+        for file in layout.files
+        if file.mode is not None and os.path.dirname(file.path) in folders and file not in layout.selected
+    ]
 
 
 def _find_local_file(layout: DotenvLayout) -> DotenvFile | None:

@@ -59,7 +59,7 @@ def resolve_with_lines(
     """
     declared = resolver.manifest.declarations
     parts = lines.collect_parts(names)
-    unreadable = {name for name in parts - {*names} if name in declared and not declared[name].allows_delivery("get")}
+    unreadable = _list_unreadable(resolver, parts - {*names})
     known = (parts - unreadable) & {*declared, *resolver.list_settings()}
     if not (is_store_first or resolver.manifest.has_selected_profile):
         known -= lines.list_independent()  # no need to unlock a secret that is replaced anyway
@@ -80,6 +80,11 @@ def resolve_with_lines(
     finally:
         wipe_outcomes({name: outcome for name, outcome in outcomes.items() if result.get(name) is not outcome})
     return {name: result[name] for name in names if name in result}
+
+
+def _list_unreadable(resolver: Resolver, names: set[str]) -> set[str]:
+    declared = resolver.manifest.declarations
+    return {name for name in names & declared.keys() if not declared[name].allows_delivery("get")}
 
 
 def _reveal_parts(outcomes: dict[str, ValueOutcome], parts: set[str]) -> dict[str, str | None]:

@@ -27,7 +27,7 @@ def starts_no_container(argv: Sequence[str]) -> bool:
     text = remove_comments(read_source("Makefile")).replace("\\\n", " ")
     rules = re.findall(_RULE, f"{text}\n")
 
-    pending = []
+    pending: list[str] = []
     for step in steps:
         goals = [word for word in step[1:] if "=" not in word and word not in _HARMLESS_OPTIONS]
         first_targets = [targets.split()[0] for targets, _, _ in rules if not targets.startswith(".")]
