@@ -16,6 +16,7 @@ from factorywager.model import Ref, Secret
 from factorywager.stores.abilities import Former
 from factorywager.stores.full_entry import FullEntry
 from factorywager.stores.memory import MemoryStore
+from factorywager.stores.store import VERSIONS_KEPT
 from harness.backups import KEY, PUBLIC
 from harness.in_process import fw
 
@@ -97,7 +98,8 @@ def test_keep_counts_backups_in_the_order_in_which_they_were_made(days):
 
 def test_backup_whose_place_is_a_guess_does_not_stand_in_for_another():
     back_up("first")
-    fw("set other", stdin="example")
+    for number in range(VERSIONS_KEPT):  # no history links the two backups any more
+        fw("set token", stdin=str(number))
     last = back_up("last", days=365)
     for path in Path(os.environ["FACTORYWAGER_HOME"]).glob("vault*"):
         path.unlink()

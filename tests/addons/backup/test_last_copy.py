@@ -437,6 +437,12 @@ def test_backup_stays_after_it_is_restored_to_another_store(daemon):
     assert str(kept) in back_up("b/ --keep 2").err
 
 
+def test_backup_is_replaced_after_a_trial_restore_to_another_store(daemon, nightly):
+    store("old")
+    fw("store restore", back_up(nightly).json()["file"], "--key", "key", "--store", "vault")
+    assert "kept" not in back_up(nightly).err
+
+
 def test_restored_backup_stays_if_the_vault_loses_its_values_again(vault):
     kept = replace_after_reset(lambda: [lose(name) for name in _NAMES])
     fw("store restore", str(kept), "--key", "key")
