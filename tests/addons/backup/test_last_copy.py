@@ -220,6 +220,16 @@ def test_loss_is_found_behind_a_backup_that_has_no_index(daemon):
     assert good in list_backups()
 
 
+def test_backup_stays_after_commands_have_deleted_most_of_its_secrets(vault, nightly):
+    store("old")
+    good = back_up_earlier(nightly)
+    for name in _NAMES[1:]:
+        fw("delete", name, "--yes")
+
+    back_up(nightly)
+    assert good in list_backups()
+
+
 def test_only_the_last_backup_from_before_a_loss_stays(reset_store):
     for value in ("one", "two"):
         store(value)
