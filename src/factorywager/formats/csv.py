@@ -16,6 +16,7 @@ from .classification import find_suspicion
 from .columns import (
     KIND_LABELS,
     Columns,
+    LabelledValue,
     find_first_pair_row,
     is_header_row,
     make_numbered_columns,
@@ -312,13 +313,8 @@ def _split_cell(document: Document, layout: Layout, cell: _RowCell, *, has_passw
         return
 
     lines = parse_labelled_lines(inner)
-    has_secret = any(line.secret for line in lines)
-    # People write `PIN: …` into a note too, so a note is split only if a program has composed it.
-    is_field_list = bool(lines) and column in _FIELD_LISTS
-    is_typed_item = has_secret and lines[0].label in KIND_LABELS
-    is_login = has_secret and column not in FREE_TEXT_LABELS and (len(lines) == 1 or not has_passwords)
-    if not (is_field_list or is_typed_item or is_login):
-        yield whole._replace(secret=has_secret or None)
+    if not _is_list_of_fields(lines, column, has_passwords=has_passwords):
+        yield whole._replace(secret=any(line.secret for line in lines) or None)
         return
 
     for name, line in zip(make_unique_paths(line.label for line in lines), lines, strict=True):
@@ -332,6 +328,20 @@ def _split_cell(document: Document, layout: Layout, cell: _RowCell, *, has_passw
             label=line.label,
             is_custom=line.label not in (*KIND_LABELS, "Language"),
         )
+
+
+def _is_list_of_fields(lines: Sequence[LabelledValue], column: str, *, has_passwords: bool) -> bool:
+    """Whether each of a cell's ``LABEL: VALUE`` lines is a field of its own."""
+    if column in _FIELD_LISTS:
+        return bool(lines)
+    if not any(line.secret for line in lines):
+        return False
+    if lines[0].label in KIND_LABELS:
+        return True
+    # People write `PIN: …` into a note too, among lines that only make sense together.
+    if column in FREE_TEXT_LABELS:
+        return False
+    return len(lines) == 1 or not has_passwords
 
 
 def _split_nordpass_cell(layout: Layout, whole: _Value) -> list[_Value]:
