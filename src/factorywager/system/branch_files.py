@@ -71,8 +71,8 @@ def read_reverts(top: str, path: str) -> list[tuple[bytes, bytes, bytes]] | None
     for message in os.fsdecode(output).split("\0")[:_MAX_REVERTS]:
         revert = message.partition(" ")[0]
         for target in re.findall(f"{_REVERTS}([0-9a-f]+)", message)[:_MAX_REVERTS]:
-            revisions = (f"{target}^", target, revert)
-            before, after, result = (run_git(top, "cat-file", "blob", f"{each}:{relative}") for each in revisions)
+            blobs = (f"{revision}:{relative}" for revision in (f"{target}^", target, revert))
+            before, after, result = (run_git(top, "cat-file", "blob", blob) for blob in blobs)
             if before and after and result:
                 reverts.append((before, after, result))
     return reverts
