@@ -75,6 +75,7 @@ class Promises:
         self._profiles = {}  # by value: the profiles in which anybody has stored it
         self._lines = set()
         self._chosen = {}  # by person and entry: the value that they keep to themselves, and the team's at that time
+        self._set_as_outsider = set()  # values that the manual lets their owner use without a warning
         self.deployers = {}  # by variable: who sent it last
 
     def is_value_of(self, profile, value):
@@ -153,6 +154,8 @@ class Promises:
             is_renewed = (person.name, entry) in self._chosen and "warning" not in outcome.text
             if is_renewed or "for you only" in outcome.text:
                 self._chosen[person.name, entry] = value
+            if entry not in self._list_readable(person) and "not a member of the profile" in outcome.text:
+                self._set_as_outsider.add(value)
 
     def _is_on_current_main(self, person, outcome):
         is_current = outcome.seen | person.fetched <= person.view and self._history.has_latest_roster(person.view)
@@ -265,7 +268,8 @@ class Promises:
             elif self._is_stale_copy(person, entry, value) and self._is_on_current_main(person, outcome):
                 self._report(TEAM_VALUE, f"{person.name}'s app got {value} for {name}, and the team has {min(shared)}")
             elif name not in outcome.done.err and entry not in self._list_readable(person):
-                self._report(TEAM_VALUE, f"{person.name} cannot read the team's {entry}, and gets no warning")
+                if value not in self._set_as_outsider:
+                    self._report(TEAM_VALUE, f"{person.name} cannot read the team's {entry}, and gets no warning")
             elif person.is_current and entry in self._list_readable(person) and name not in outcome.done.err:
                 self._report(UP_TO_DATE, f"{person.name}'s {entry} differs from the team's, without a warning")
 
