@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from harness.command_line import CommandLine
 
@@ -20,6 +22,24 @@ def test_skipped_paths_are_counted_and_verbose_lists_them(command: CommandLine) 
     done = command.fw("scan work")
     assert done.err == "No plaintext copies of 1 secret found (searched 1 file; 1 path skipped, see --verbose).\n"
     assert "Skipped work/link: symbolic link" in command.fw("scan work --verbose").err.splitlines()
+
+
+@pytest.mark.parametrize(
+    ("option", "gap"),
+    [("--depth=1", "older commits not searched"), ("--filter=blob:none", "older files not searched")],
+)
+def test_result_says_that_a_clone_lacks_history(command: CommandLine, option: str, gap: str) -> None:
+    command.fw("set api-token", stdin=_VALUE)
+    command.git("init -q origin")
+    command.git("-C origin config uploadpack.allowFilter true")
+    for text in (_VALUE, "removed"):
+        (command.directory / "origin/notes").write_text(text)
+        command.git("-C origin add notes")
+        command.git("-C origin commit -qm Change")
+    command.git("clone -q", option, (command.directory / "origin").as_uri(), "clone")
+
+    assert gap in command.fw("scan clone").err
+    assert "not searched" not in command.fw("scan origin", status=EXIT_FOUND).err
 
 
 def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command: CommandLine) -> None:

@@ -21,6 +21,8 @@ NOT_STORES: Final = {
 
 MAX_LISTED: Final = 100  # occurrences of one value in one place that are listed one by one
 
+SHALLOW_CLONE: Final = "a shallow clone: run `git fetch --unshallow` to fetch the older commits"
+PARTIAL_CLONE: Final = "a partial clone: run `git fetch --refetch --no-filter` to fetch the missing files"
 
 # The beginnings of reasons for skipping a path that holds nothing itself, or that is searched in a different way.
 _HARMLESS_SKIPS: Final = (
@@ -31,8 +33,8 @@ _HARMLESS_SKIPS: Final = (
     "does not lead to a repository",
     "ignore file not applied",
     "a damaged history",
-    "a shallow clone",
-    "a partial clone",
+    SHALLOW_CLONE,
+    PARTIAL_CLONE,
 )
 
 

@@ -17,7 +17,7 @@ from factorywager.system.files.walking import walk_directory
 from factorywager.system.git import git_command
 
 from .archives import TEXT, ArchiveSearch
-from .finding import ScanTarget
+from .finding import PARTIAL_CLONE, SHALLOW_CLONE, ScanTarget
 from .git_objects import ALL_COMMITS, COMMIT_MESSAGE_SUFFIX, CatFileParser, ObjectLocator, trace_commits
 from .program_output import collect_output, make_pipe_reader, read_git_output, start_git
 from .unpacking import MAX_IN_MEMORY, LimitReached, UnpackLimits
@@ -150,11 +150,9 @@ class RepositorySearch:
         """Report that a part of the history is on a remote only, as it is in most CI systems."""
         place = Path(self.directory or ".")
         if (place / "shallow").exists():
-            self._findings.skip(str(place), "a shallow clone: run `git fetch --unshallow` to fetch the older commits")
+            self._findings.skip(str(place), SHALLOW_CLONE)
         if any(place.glob("objects/pack/*.promisor")) and (yield from self._output(*_ABSENT)):
-            self._findings.skip(
-                str(place), "a partial clone: run `git fetch --refetch --no-filter` to fetch the missing files"
-            )
+            self._findings.skip(str(place), PARTIAL_CLONE)
 
     def search_objects(self, paths: Mapping[str, str]) -> Steps[None]:
         """Search these objects, whose paths are known.

@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.addons.scan.document import append_gaps, coverage, describe_places, describe_reason
 from factorywager.addons.scan.exposure import Exposure
-from factorywager.addons.scan.finding import NOT_STORES, SEEN_BY_OTHERS, Finding, SkippedPath
+from factorywager.addons.scan.finding import (
+    NOT_STORES,
+    PARTIAL_CLONE,
+    SEEN_BY_OTHERS,
+    SHALLOW_CLONE,
+    Finding,
+    SkippedPath,
+)
 from factorywager.addons.scan.stored_values import (
     CONFIGURATION_ONLY,
     DEFAULT_PASSWORD,
@@ -43,6 +50,12 @@ _MAX_NAMED: Final = 10  # entries in one note
 _MAX_GAPS: Final = 3  # skipped paths that are named without --verbose
 
 _READERS: Final = {Exposure.PUSHED: "pushed", Exposure.USERS: "all users"}
+
+# These leave the status at 0, because CI systems clone that way by default.
+_ABSENT_HISTORY: Final = {
+    SHALLOW_CLONE: "older commits not searched in a shallow clone",
+    PARTIAL_CLONE: "older files not searched in a partial clone",
+}
 
 
 def build_findings_table(session: Session, report: ScanReport) -> Table:
@@ -122,8 +135,10 @@ def state_outcome(report: ScanReport, *, is_partial: bool = False) -> str:
 
 def count_gaps(report: ScanReport) -> Iterator[str]:
     """The numbers of paths and secrets that were not searched, whatever the reason."""
-    if report.skipped:
-        yield f"{format_count(len(report.skipped), 'path')} skipped"
+    reasons = [skipped.why for skipped in report.skipped]
+    yield from (gap for reason, gap in _ABSENT_HISTORY.items() if reason in reasons)
+    if paths := sum(reason not in _ABSENT_HISTORY for reason in reasons):
+        yield f"{format_count(paths, 'path')} skipped"
     if excluded := sum(count.files + count.directories for count in report.excluded):
         yield f"{format_count(excluded, 'path')} excluded"
     if any(count.by.startswith("--since") for count in report.excluded):
