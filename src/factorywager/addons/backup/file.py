@@ -26,6 +26,7 @@ from factorywager.formats.age.file import MAX_HEADER_SIZE, AgeEncryptor, decrypt
 from factorywager.formats.age.keys import Identity, PluginUnwrapper, Recipient, Stanza
 from factorywager.model.paths import identify_path
 from factorywager.system.files.descriptor import FileErrors, read_at
+from factorywager.system.files.exchange import replace
 from factorywager.system.files.private import write_all
 from factorywager.system.files.reading import FileKind, open_user_file
 from factorywager.system.files.writing import check_can_write, flush_and_drop_cache, open_atomic
@@ -110,7 +111,7 @@ def set_aside(path: str, target: str) -> None:
             for chunk in _read_chunks(file.fileno()):
                 write_all(copy, chunk)
     except StoreError:
-        os.replace(identify_path(path), target)
+        replace(identify_path(path), target)
 
 
 def check_backup_path(path: str, *, overwrite: bool) -> None:
