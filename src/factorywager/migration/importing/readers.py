@@ -27,8 +27,7 @@ from .detection.text_readers import is_text_reader
 from .detection.tools import Tool, identify_shell_tool
 from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, join_paths, match_path
 
-# These pass the file's values on, and are not part of a program that could run inside a container.
-_EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
+_EXTERNAL_LOADERS: Final = frozenset(name for name, loader in LOADERS.items() if loader.is_external)
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
 _TOX_FILES: Final = {
     "tox.toml": "",
@@ -185,7 +184,7 @@ class RepositorySurvey:
 
     def find_shell_readers(self, path: str) -> list[str]:
         """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
-        paths = [use.evidence for use in self._find_uses(path) if use.loader in ("shell", "make")]
+        paths = [use.evidence for use in self._find_uses(path) if use.loader and LOADERS[use.loader].is_script]
         return [script for script in paths if not identify_shell_tool(script)]
 
     def find_shell_settings(self, path: str) -> dict[str, Tool]:

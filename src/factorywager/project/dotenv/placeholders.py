@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from .syntax.loaders import SCRIPT_LOADERS
 from .usage.mode_files import list_sources
 from .usage.source_files import read_source, remove_comments
 
@@ -34,7 +33,7 @@ def list_emptied(layout: DotenvLayout) -> set[str]:
 
 def _split_scripts(layout: DotenvLayout) -> Iterator[tuple[str, str, str]]:
     """Yield the path of each script that loads a dotenv file, and its text before and after that."""
-    if {*layout.table.loaders}.isdisjoint(SCRIPT_LOADERS):
+    if not any(loader.is_script for loader in layout.loaders):
         return
     for path in list_sources(layout.table.directory, layout.search_root):
         text = remove_comments(read_source(path)) if path.endswith(_SCRIPT_SUFFIXES) else ""

@@ -46,7 +46,7 @@ def list_cutting_loaders(
         if not loader.reexpands or not _is_special(layout, loader, value):
             continue
         # Since version 12, it leaves a variable alone if the file has another value.
-        if loader.name == "dotenv-expand" and _find_expand_version(layout) >= 12:
+        if loader.varies_by_version and _find_expand_version(layout) >= 12:
             continue
         if _is_only_a_program(layout, loader) and ("--no-expand" in argv or not may_start(argv, "dotenv(?:-cli)?")):
             continue
@@ -68,21 +68,21 @@ def is_cut_in_line(layout: DotenvLayout, line: DotenvLine, name: str, value: str
         return True
 
     # Before version 12, the expansion goes from right to left, and ends at a $ that starts no variable.
-    is_recent = all(loader.name == "dotenv-expand" for loader in loaders) and _find_expand_version(layout) >= 12
+    is_recent = all(loader.varies_by_version for loader in loaders) and _find_expand_version(layout) >= 12
     return not is_recent and list_used_variables(line.text) != [name]
 
 
 def _is_special(layout: DotenvLayout, loader: DotenvLoader, value: str) -> bool:
     """Whether a text has a ``$`` that means something to a loader."""
     # make and dotenv-expand 5 drop any $.
-    if loader.name == "make" or (loader.name == "dotenv-expand" and _find_expand_version(layout) < 10):
+    if loader.name == "make" or (loader.varies_by_version and _find_expand_version(layout) < 10):
         return "$" in value
     return re.search(_EXPANDED, value) is not None
 
 
 def _is_only_a_program(layout: DotenvLayout, loader: DotenvLoader) -> bool:
     """Whether a loader is dotenv-cli itself, and not a library that counts as that."""
-    if loader.name != "dotenv-cli" or not loader.expands_environment:
+    if not loader.expands_environment:
         return False
     return "@fastify/env" not in _read_dependencies(layout.table.directory)
 

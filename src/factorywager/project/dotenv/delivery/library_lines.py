@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.reference import is_reference
-from factorywager.project.dotenv.syntax.loaders import LOADERS_EXPANDING_FROM_FILE, PYTHON
+from factorywager.project.dotenv.syntax.loaders import PYTHON
 from factorywager.project.dotenv.usage.modes import TEST
 from factorywager.project.dotenv.values import list_used_variables
 
@@ -189,4 +189,4 @@ class LibraryLines:
             return False
         # pydantic-settings, for one, takes a part from the same file if it can.
         loaders = [loader for loader in layout.loaders if loader.runtime == PYTHON]
-        return not any(loader.overrides or loader.name in LOADERS_EXPANDING_FROM_FILE for loader in loaders)
+        return not any(loader.overrides or loader.expands_from_file for loader in loaders)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from factorywager.model.reference import is_reference
 from factorywager.project.dotenv.grouping import state_fact
 from factorywager.project.dotenv.settings import expand_settings, is_restricted
-from factorywager.project.dotenv.syntax.loaders import SCRIPT_LOADERS, is_expanded_again
+from factorywager.project.dotenv.syntax.loaders import is_expanded_again
 from factorywager.project.dotenv.values import collect_dependencies, overrides_stored_value
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ class StaleVariables:
         stale = self._list_inherited_names() - own.keys() - plain.keys()
         replacements = self._build_replacements(stale, own)
 
-        app_loaders = [loader for loader in layout.loaders if loader.name not in SCRIPT_LOADERS]
+        app_loaders = [loader for loader in layout.loaders if not loader.is_script]
         for name in filter(request.may_deliver, sorted(replacements)):
             # `run` resolves an fw:// address in the environment, which may be that of another secret.
             if is_reference(environment.get(name, "")):

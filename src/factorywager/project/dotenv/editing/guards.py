@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import GUARD, GUARD_VARIABLE
+from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.dotenv.usage.source_files import YAML_SUFFIXES, read_source
 
 if TYPE_CHECKING:
@@ -69,4 +70,4 @@ def list_guarded(file: DotenvFile) -> list[str]:
 
 
 def _list_other_loaders(loaders: Iterable[str]) -> list[str]:
-    return [name for name in loaders if name not in ("compose", "compose-env-file")]
+    return [name for name in loaders if name not in LOADERS or LOADERS[name].syntax != "compose"]

@@ -13,6 +13,7 @@ from itertools import islice
 from typing import Final
 
 from factorywager.model.paths import identify_path
+from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.location import is_within
 
 from .source_files import (
@@ -32,15 +33,7 @@ _LIKELY_NAME: Final = r"env|conf|setting|package\.json|compose"
 # A name with a variable part: `.env.${mode}`, f".env.{mode}", ".env." + mode, ".env" + suffix.
 _COMPUTED_NAME: Final = r"""\.env(?<![\w)\]]\.env)(?:\.?(?:[$#]?\{|\$[\w(]|%[sv(])|\.["'`]|["'`]\s*(?:\+|\.\s))"""
 _ANY_NAME: Final = r"(?<!\bprocess)(?<!\bimport\.meta)(?<!\bDeno)\.env\b"
-# Dependencies and options that choose a file by mode, where the loader's row in `LOADERS` does not show it.
-_FRAMEWORKS: Final = {
-    "package.json": (
-        r'"(?:@vue/cli-service|@rsbuild/core|@adonisjs/core|nx|gatsby|react-native-dotenv|custom-env)"'
-        r"|\bdotenv\b[^\n]* -c\b"
-    ),
-    "composer.json": r'"laravel/',
-    "Gemfile": r"\b(?:rails|railties)\b",
-}
+_MODE_SIGNS: Final = [loader.mode_sign for loader in LOADERS.values() if loader.mode_sign]
 _CONVENTION: Final = r"--convention\b|\bconvention\s*:"  # of dotenvx
 
 
@@ -62,8 +55,8 @@ def collect_mentions(directory: str, top: str, *, counts_frameworks: bool = True
 
 
 def _chooses_by_mode(path: str, text: str) -> bool:
-    framework = _FRAMEWORKS.get(os.path.basename(path))
-    if framework and re.search(framework, text):
+    name = os.path.basename(path)
+    if any(re.search(pattern, text) for file, pattern in _MODE_SIGNS if file == name):
         return True
     return "dotenvx" in text and re.search(_CONVENTION, text) is not None
 
