@@ -175,6 +175,9 @@ _NODE_FRAMEWORKS = {
     ),
     "parcel": _parcel({"yarn.lock": ""}),
     "vite": _node("vite", {"vite.config.mjs": f"{_SHOW}export default {_VITE};"}, "vite", "vite --mode test"),
+    "vite-plus": _node(
+        "vite-plus", {"vite.config.mjs": f"{_SHOW}export default {_VITE};"}, "vp dev", "vp dev --mode test"
+    ),
     "vitest": _node(
         "vitest",
         {
@@ -352,6 +355,21 @@ _WEBPACK = (
     "const values = new Dotenv({ %s }).gatherVariables();\nshow((name) => values[name]);"
 )
 
+_VITE_PLUS = "export default { run: { tasks: { show: { command: 'node --env-file=.env print.cjs', %s } } } };"
+
+
+def _dotenv_run(options: str) -> Row:
+    """dotenv-cli's program has the same name, so this one is started by its path."""
+    command = f"node {{modules}}/dotenv/dist/cli.cjs run {options} node print.cjs"
+    scripts = {"start": f"dotenv run {options} node print.cjs"}
+    return _node("dotenv", {"print.cjs": _PRINT}, command, version="^18.0.10", scripts=scripts)
+
+
+def _vite_plus(options: str) -> Row:
+    files = {"vite.config.mjs": _VITE_PLUS % options, "print.cjs": _PRINT, "show.sh": "vp cache clean && vp run show"}
+    return _node("vite-plus", files, "sh show.sh")._replace(cases=["lone", "overridden"])
+
+
 # Tools that their files show, and options that change what a library does.
 _OTHER_ROWS = {
     "prisma": _node("prisma", _PRISMA_FILES, _PRISMA, version="^6.19.0", prisma={"seed": "node print.cjs"}),
@@ -363,6 +381,10 @@ _OTHER_ROWS = {
         version="^6.19.0",
         prisma={"seed": "node print.cjs"},
     ),
+    "dotenv-run": _dotenv_run("--"),
+    "dotenv-run-overriding": _dotenv_run("--override"),
+    "vite-plus-task": _vite_plus(""),
+    "vite-plus-listing": _vite_plus("cache: { env: ['SHOP_*', 'FW_*'] }"),
     "task": _run_with({"Taskfile.yml": _TASKFILE}, "task serve", "task test"),
     "just": _run_with({"justfile": "set dotenv-load\n\nserve:\n    node print.cjs\n"}, "just serve"),
     "direnv": _run_with(

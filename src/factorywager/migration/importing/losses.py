@@ -62,7 +62,7 @@ def find_losses(
 
         findings = [
             *_check_vault(context, file, names),
-            *((names, caveat.loss) for caveat in survey.find_caveats(file.path) if caveat.loss),
+            *((caveat.variables or names, caveat.loss) for caveat in survey.find_caveats(file.path) if caveat.loss),
             *_check_containers(plan, layout, file, survey, has_siblings=has_siblings),
             *_check_scripts(layout, file, survey),
             *_check_unread_local(file, moves, survey),

@@ -38,12 +38,14 @@ class Caveat(NamedTuple):
             user's shell sets one of the variables.
         reference_pattern: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
         loss: if the use would lose or leak every moved secret, why each stays; formatted like ``text``.
+        variables: those that it concerns; empty for all.
     """
 
     text: str
     kind: Literal["warning", "advice", "precedence", "obstacle", "exclusion"] = "warning"
     reference_pattern: str = ""
     loss: str = ""
+    variables: frozenset[str] = frozenset()
 
 
 class LoaderUse(NamedTuple):
