@@ -16,7 +16,8 @@ NAMES = ("REFERENCE", "UNSET", "DOLLAR", "BOTH", "OUTSIDE", "LOCAL")
 
 def test_every_loader_has_a_probe_except_the_listed_ones() -> None:
     unprobed = LOADERS.keys() - {probe.row for probe in PROBES.values()}
-    assert unprobed == {"wrangler", "dotenvy", "docker-env-file", UNKNOWN}
+    frameworks = {name for name, row in LOADERS.items() if row.earlier_name}  # see tests/migration/frameworks
+    assert unprobed == {"wrangler", "dotenvy", "docker-env-file", UNKNOWN, *frameworks}
 
 
 @pytest.mark.long

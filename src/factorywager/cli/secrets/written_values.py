@@ -252,7 +252,7 @@ def _find_development_file(resolver: Resolver, layout: DotenvLayout, name: str) 
 
 def _find_unexpanded_use(resolver: Resolver, layout: DotenvLayout, name: str) -> str | None:
     """Warn of a line that is built from the variable, if the loader finds its parts only in the file."""
-    if not any(loader.name == "godotenv" for loader in layout.loaders):
+    if not any(loader.needs_parts_in_file for loader in layout.loaders):
         return None
     from factorywager.project.dotenv.values import list_used_variables
 
