@@ -14,11 +14,12 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.preload import add_preloads
 from factorywager.project.dotenv.syntax.loaders import LOADERS
+from factorywager.project.dotenv.usage.recorded_loaders import PROCFILE_LOADERS
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
 
-_OTHER_PROGRAMS: Final = frozenset({"honcho", "overmind", "goreman", "nf", "heroku"})
+_OTHER_PROGRAMS: Final = frozenset(PROCFILE_LOADERS) - {"foreman"}
 
 
 def list_contested(layout: DotenvLayout, argv: Sequence[str], variables: Mapping[str, str]) -> list[str]:
