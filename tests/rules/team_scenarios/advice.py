@@ -16,6 +16,7 @@ _IGNORED = re.compile(
 )
 _FOR_OTHERS = re.compile(r"\bask\b|must (run|finish)", re.IGNORECASE)
 _UNMERGED = re.compile(r"the branch (\S+); wait until that is merged")
+_ADDED_LATER = "if you were added after this commit, merge the main branch"
 _MAX_DEPTH = 4
 _MAX_ROUNDS = 25
 
@@ -53,9 +54,16 @@ def follow_advice(week, person, outcome, depth=0):
     result = week.fw(person, *_fill_in(week, person, words[1:]), answer="y")
     if result.done.status == 0 or (depth < _MAX_DEPTH and follow_advice(week, person, result, depth + 1)):
         return True
-    if not _FOR_OTHERS.search(result.text):
+    if _ADDED_LATER in result.text and _was_added_later(week, person):
+        _follow_git(week, person, ["pull", "-q", "origin", "main"])
+    elif not _FOR_OTHERS.search(result.text):
         week.report(ADVICE, f"`{shlex.join(words)}` fails, and no advice helps")
     return True
+
+
+def _was_added_later(week, person):
+    history = week.history
+    return person.name in history.find_roster(person.fetched).team - history.find_roster(person.view).team
 
 
 def _delete_on_host(week, person, name):
