@@ -149,10 +149,10 @@ def test_csv_with_a_password_column_is_read_and_rewritten_in_any_layout_and_enco
     [
         (["llave"], "Sitio,Llave\na,hunter\n", {"a.Llave": "hunter"}),
         (["2"], "github,hunter\nshop,x\n", {"github.password": "hunter", "shop.password": "x"}),
-        # Keeper's. Without a header, nothing shows which cells are metadata.
+        # Keeper's. Without a header, only the cells before the password are metadata.
         (
             ["4"],
-            '"","","","pw","https://a.example/","a note",""\n',
+            '"x","y","zoe","pw","https://a.example/","a note",""\n',
             {'"a.example".password': "pw", '"a.example"[5]': "a note"},
         ),
     ],

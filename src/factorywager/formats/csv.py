@@ -19,6 +19,7 @@ from .columns import (
     LabelledValue,
     find_first_pair_row,
     is_header_row,
+    is_password_name,
     make_numbered_columns,
     parse_header_row,
     parse_labelled_lines,
@@ -37,10 +38,11 @@ from .password_managers.items import (
     add_accounts_to_titles,
     find_account,
     fold_label,
+    list_secret_labels,
     mark_exported,
     mark_seed,
 )
-from .password_managers.metadata import is_metadata
+from .password_managers.metadata import has_site_label, is_list_of_users, is_metadata
 from .table import Cell, Layout, format_row, preview_table, resolve_layout
 
 name = "csv"
@@ -101,8 +103,12 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     ]
 
     labels = [fold_label(next((part for part in value.path[:0:-1] if isinstance(part, str)), "")) for value in values]
-    if _is_export(table, values):
-        found_values = list(map(_mark_item_field, found_values, values))
+    if _has_items(table, values):
+        is_export, secret_labels = _is_export(table, chosen), list_secret_labels(labels)
+        found_values = [
+            _mark_item_field(found_value, value) if is_export or value.secret or label in secret_labels else found_value
+            for found_value, value, label in zip(found_values, values, labels, strict=True)
+        ]
 
     rows: dict[KeyPath, dict[str, str]] = {}
     for value, label in zip(values, labels, strict=True):
@@ -111,8 +117,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment, chosen))
 
 
-def _is_export(table: _Table | None, values: Sequence[_Value]) -> bool:
-    """Whether a table is a list of passwords, seeds or cards, whose other fields are worth keeping too."""
+def _has_items(table: _Table | None, values: Sequence[_Value]) -> bool:
+    """Whether a table is a list of passwords, seeds or cards."""
     columns = None if table is None else table.columns
     if columns is not None and columns.passwords:
         return True
@@ -124,8 +130,19 @@ def _is_export(table: _Table | None, values: Sequence[_Value]) -> bool:
     return any(fold_label(value.label) in labels and not is_metadata(value.label, value.field.text) for value in values)
 
 
+def _is_export(table: _Table | None, chosen: Sequence[str]) -> bool:
+    """Whether a list of passwords may be a password manager's, whose other fields are worth keeping too."""
+    if table is None or table.columns is None or not table.columns.headings:
+        return True
+    headings = table.columns.headings
+    # In a table that is no list of logins, `--column` means only that column.
+    if chosen and not has_site_label(headings) and not any(map(is_password_name, headings)):
+        return False
+    return not is_list_of_users(headings)
+
+
 def _mark_item_field(found_value: FoundValue, value: _Value) -> FoundValue:
-    if value.secret is False:
+    if value.secret is False or (value.is_before_password and not value.secret):
         return found_value
     if not value.secret and is_metadata(value.label, found_value.value, is_custom=value.is_custom):
         return found_value
@@ -158,6 +175,7 @@ class _Value(NamedTuple):
     row: KeyPath = ()  # the start of the path
     label: str = ""  # as it is written; the path has none that may be a value
     is_custom: bool = False  # see `metadata.is_metadata_label`
+    is_before_password: bool = False  # in a table without a header, which has its folder, title and user name there
 
 
 class _RowCell(NamedTuple):
@@ -169,6 +187,7 @@ class _RowCell(NamedTuple):
     secret: bool | None
     label: str
     is_custom: bool = False
+    is_before_password: bool = False
 
 
 class _Table(NamedTuple):
@@ -278,7 +297,9 @@ def _iter_column_cells(rows: Sequence[Sequence[Cell]], columns: Columns) -> Iter
                 path = names[column] if column < len(names) else (column,)
                 heading = columns.headings[column] if column < len(columns.headings) else ""
                 # 1Password 7 decorates the headings of the fields in an item's sections.
-                yield _RowCell(title, path, field, secret, heading, is_custom=strip_decoration(heading) != heading)
+                is_custom = strip_decoration(heading) != heading
+                is_before_password = not columns.headings and column < min(columns.passwords)
+                yield _RowCell(title, path, field, secret, heading, is_custom, is_before_password)
 
 
 def _iter_pair_cells(rows: Sequence[Sequence[Cell]], chosen: Sequence[str]) -> Iterator[_RowCell]:
@@ -304,6 +325,7 @@ def _split_cell(document: Document, layout: Layout, cell: _RowCell, *, has_passw
         row=cell.row,
         label=cell.label,
         is_custom=cell.is_custom,
+        is_before_password=cell.is_before_password,
     )
     if cell.secret is not None or ":" not in inner:
         yield whole

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from factorywager.formats import registry
+from factorywager.formats import csv, registry
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.found import FoundValue, rewrite_values
 from harness.command_line import CommandLine
@@ -76,10 +76,40 @@ def test_secret_that_is_recognizable_in_any_json_keeps_its_key_as_its_name() -> 
     [
         {"servers": [{"name": "db", "url": "https://a.example", "password": "pw-1", "pool": "small"}]},
         [{"name": "db", "url": "https://a.example", "password": "${DB_PASSWORD}", "pool": "small"}],
+        [{"name": "db", "url": "https://a.example", "password": "pw-1", "pool": "small"}],
+        {"databases": [{"name": "db", "password": "pw-1", "extra": {"pool": "small"}}]},
+        [{"name": "Ann", "password": "pw-1", "favorite": "tea", "department": "Sales"}],
+        {"records": [{"name": "Ann", "password": "pw-1", "image": "https://a.example/a.png"}]},
     ],
 )
 def test_settings_beside_a_login_in_a_configuration_are_not_secrets(config: object) -> None:
     assert set(_read_values(json.dumps(config), "json").values()) <= {"pw-1"}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "id,password,plan\n1,pw-1,gold\n",
+        "name,email,password,department\nAnn,a@a.example,pw-1,Sales\n",
+        "id,username,password,website,first_name\n1,ann,pw-1,https://a.example,Ann\n",
+    ],
+)
+def test_other_columns_of_a_list_of_users_are_not_secrets(text: str) -> None:
+    assert list(_read_values(text).values()) == ["pw-1"]
+
+
+@pytest.mark.parametrize("header", ["username,url,password,pet", "name,url,password,phone", "id,title,password,pet"])
+def test_export_with_one_sign_of_a_list_of_users_keeps_its_other_fields(header: str) -> None:
+    assert list(_read_values(f"{header}\nann,bank,pw-1,Rex\n").values()) == ["pw-1", "Rex"]
+
+
+def test_note_in_a_list_of_users_is_a_secret() -> None:
+    assert list(_read_values("id,password,notes\n1,pw-1,Rex\n").values()) == ["pw-1", "Rex"]
+
+
+def test_chosen_column_of_a_table_without_logins_is_its_only_secret() -> None:
+    found_values = csv.read(b"name,code,owner\nshop,pw-1,Ann\n", "a.csv", {}, ["code"])
+    assert [found.value for found in found_values if judge_found_value(found).suspicion] == ["pw-1"]
 
 
 def test_large_attachment_in_json_must_stay() -> None:

@@ -35,9 +35,7 @@ def database(command: CommandLine) -> Path:
 
 @pytest.mark.long
 def test_migrate_stores_the_values_of_a_keepass_database(command: CommandLine, database: Path) -> None:
-    done = command.fw(
-        "migrate", database.name, "--all", "--service", "com.example.team", stdin=f"{kdbx.PASSWORD}\n", status=20
-    )
+    done = command.fw("migrate", database.name, "--all", "--service", "com.example.team", stdin=f"{kdbx.PASSWORD}\n")
     assert "in plaintext" not in done.err
     assert '"Recycle Bin.Old".Password' in done.err
     assert "thrown away" not in done.err

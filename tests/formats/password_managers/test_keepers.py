@@ -36,6 +36,25 @@ def database() -> bytes:
     return kdbx.database()
 
 
+def test_history_and_recycle_bin_of_keepass_are_no_secrets_that_stay(database: bytes) -> None:
+    judgements = map(judge_found_value, unlock(database, "any.kdbx"))
+    assert [judgement for judgement in judgements if judgement.must_stay and judgement.suspicion] == []
+
+
+def test_text_in_an_auto_type_sequence_and_data_of_plugins_are_secrets(database: bytes) -> None:
+    sequences = ("{USERNAME}{TAB}4711{ENTER}", "^a{DELAY 50}{PASSWORD}~")
+    data = {"Answer": "Rex", "BrowserHideEntry": "true", "KeePassXC-Browser Settings": '{"Allow": []}'}
+    windows = "".join(f"<Association><KeystrokeSequence>{keys}</KeystrokeSequence></Association>" for keys in sequences)
+    items = "".join(f"<Item><Key>{key}</Key><Value>{value}</Value></Item>" for key, value in data.items())
+    added = f"<AutoType>{windows}</AutoType><CustomData>{items}</CustomData></Entry>"
+    seal = kdbx.Seal(database)
+    found_values = unlock(seal.sealed(seal.inside.replace(b"</Entry>", added.encode(), 1)), "any.kdbx")
+    secrets = [
+        found.value for found in found_values if ".settings." in found.key and judge_found_value(found).suspicion
+    ]
+    assert secrets == [sequences[0], "Rex"]
+
+
 @pytest.mark.smoke
 @pytest.mark.long
 def test_keepass_entries_are_read_and_recycle_bin_and_history_are_excluded(database: bytes) -> None:

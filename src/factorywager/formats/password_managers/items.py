@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from factorywager.errors import CorruptError
@@ -43,6 +43,12 @@ _ITEM: Final = re.compile(r'(("(?:[^"\\]|\\.)*"|[^.\[]+)(?:\[[0-9]+\])?)')  # wi
 def fold_label(label: str | int) -> str:
     """The name of a field or column, for comparison: ``cardnumber`` for ``Card Number``."""
     return fold_name(strip_decoration(str(label)))
+
+
+def list_secret_labels(labels: Iterable[str]) -> frozenset[str]:
+    """The folded labels that hold secrets beside a password, also in a list that is no export."""
+    is_card = not CARD_LABELS.isdisjoint(labels)
+    return NOTE_LABELS | SEED_LABELS | CARD_LABELS | ({"pin", "number", "code"} if is_card else {"pin"})
 
 
 def mark_exported(found_value: FoundValue) -> FoundValue:

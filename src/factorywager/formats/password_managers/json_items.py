@@ -12,12 +12,11 @@ from factorywager.formats.document import KeyPath, join_key_path
 from factorywager.formats.names import may_be_secret
 from factorywager.formats.nested import UNLABELLED_FIELD, NestedField, make_unique_paths
 
-from .items import CARD_LABELS, NOTE_LABELS, SEED_LABELS, find_account, fold_label
+from .items import NOTE_LABELS, find_account, fold_label, list_secret_labels
 from .nested_exports import ExportSecret, find_element
 
 _TITLES: Final = ("title", "name")
 _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)")
-_STANDARD_LABELS: Final = NOTE_LABELS | SEED_LABELS | CARD_LABELS | {"pin", "privatekey"}
 _MAX_TITLE_LENGTH: Final = 200  # characters; a longer text is no title
 
 
@@ -164,8 +163,7 @@ class _ItemIndex:
         secrets = {}
         for item in items:
             labels = self._labels[item]
-            is_card = not CARD_LABELS.isdisjoint(labels.values())
-            secret_labels = _STANDARD_LABELS | ({"number", "code"} if is_card else set())
+            secret_labels = list_secret_labels(labels.values()) | {"privatekey"}
             for path, label in labels.items():
                 if self._values[path] and (label in secret_labels or path in passwords):
                     secrets[path] = item

@@ -6,6 +6,7 @@ exhaust memory.
 
 from __future__ import annotations
 
+import re
 from base64 import b64decode
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -39,6 +40,11 @@ _RESOLVED: Final = "KeePass references and placeholders are replaced by their cu
 _FORMER: Final = "former"
 
 _STANDARD: Final = ("Title", "UserName", "Password", "URL", "Notes")
+# What browser extensions and KeePassXC itself record about an entry.
+_PLUGIN_SETTINGS: Final = frozenset(
+    {"KeePassXC-Browser Settings", "KeePassHttp Settings", "BrowserRestrictKey", "_LAST_MODIFIED"}
+)
+_AUTO_TYPE_KEYS: Final = re.compile(r"\{[^{}]+\}|[\s+^%@~()]|(?<=[+^%@])\w")  # placeholders, special keys and shortcuts
 
 _errors: ContextVar[list[str] | None] = ContextVar("_errors", default=None)
 
@@ -175,7 +181,7 @@ def _read_database(database: Any) -> Iterator[FoundValue]:
     fields = {element: _read_fields(element) for group in groups for element in group.iterfind("Entry")}
     content = _Content(fields, KeePassPlaceholders(list(fields.values())), database.binaries)
     yield from _read_titled_entries(active, None, content)
-    yield from _read_titled_entries(recycled, _RECYCLED, content)
+    yield from map(_mark_discarded, _read_titled_entries(recycled, _RECYCLED, content))
     for path, group in zip(make_unique_paths(group.findtext("Name") or "" for group in groups), groups, strict=True):
         if notes := group.findtext("Notes"):
             yield mark_exported(FoundValue(join_key_path(("groups", *path, "Notes")), notes))
@@ -207,6 +213,7 @@ def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, cont
     for path, entry in items.items():
         element = entry._element  # pykeepass's accessors put a field's name into an XPath, where quotes break it
         yield from _read_current_values(path, element, origin, content)
+        yield from _read_hidden_settings(path, element, origin)
         yield from _read_attachments(path, element, origin, content)
         yield from _read_former_values(path, element, origin or _OLD, content)
 
@@ -228,6 +235,20 @@ def _read_current_values(
         yield field if origin else _resolve(field, label, entry, content.placeholders)
 
 
+def _read_hidden_settings(path: KeyPath, element: Any, origin: ValueOrigin | None) -> Iterator[FoundValue]:
+    """The auto-type sequences that type a text of their own, such as a PIN, and the data of plugins."""
+    sequences = element.xpath("AutoType/DefaultSequence/text() | AutoType/Association/KeystrokeSequence/text()")
+    texts = [str(sequence) for sequence in dict.fromkeys(sequences) if _AUTO_TYPE_KEYS.sub("", sequence)]
+    for number, text in zip(make_unique_paths("AutoType" for _ in texts), texts, strict=True):
+        yield mark_exported(FoundValue(join_key_path((*path, "settings", *number)), text, origin=origin))
+
+    for item in element.iterfind("CustomData/Item"):
+        label, value = item.findtext("Key") or "", item.findtext("Value") or ""
+        if _is_secret(label, value):
+            key = join_key_path((*path, "settings", "CustomData", label))
+            yield mark_exported(FoundValue(key, value, origin=origin))
+
+
 def _read_attachments(
     path: KeyPath, element: Any, origin: ValueOrigin | None, content: _Content
 ) -> Iterator[FoundValue]:
@@ -247,8 +268,13 @@ def _read_former_values(path: KeyPath, element: Any, origin: ValueOrigin, conten
         for label, value in _list_filled_fields(_read_fields(version)):
             if value not in seen_values:
                 seen_values.add(value)
-                field = FoundValue(join_key_path((*path, _FORMER, number, label)), value, origin=origin)
-                yield mark_exported(field) if _is_secret(label, value) else field
+                key = join_key_path((*path, _FORMER, number, label))
+                yield FoundValue(key, value, secret=_is_secret(label, value) or None, origin=origin)
+
+
+def _mark_discarded(found_value: FoundValue) -> FoundValue:
+    """Like a previous version, a deleted entry is only listed: KeePass keeps both unasked, and stays encrypted."""
+    return found_value._replace(is_exported=False)
 
 
 def _list_filled_fields(entry: EntryFields) -> list[tuple[str, str]]:
@@ -272,7 +298,7 @@ def _resolve(found_value: FoundValue, label: str, entry: EntryFields, placeholde
 def _is_secret(label: str, value: str) -> bool:
     if label in (*OTP_SETTING_FIELDS, "TOTP Settings"):  # they become part of the seed's URL
         return False
-    return not is_metadata(label, value, is_custom=True)
+    return label not in _PLUGIN_SETTINGS and not is_metadata(label, value, is_custom=True)
 
 
 def _read_fields(element: Any) -> EntryFields:

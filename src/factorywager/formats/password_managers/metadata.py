@@ -5,6 +5,7 @@ The labels come from sample exports, and from the importers of Bitwarden, Proton
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from factorywager.formats.columns import fold_name, is_password_name
@@ -61,9 +62,31 @@ _FLAGS: Final = _fold_all(
     "auto submit,autologin,protected with password,subdomain only,blacklisted by user,skip zero click,"
     "generation upload status,share count"
 )
+# Labels that say what a login is for, and labels that describe its owner.
+_PURPOSES: Final = _SITES | _fold_all("title,label,service,account,application,app,system,Titel,Dienst,titre,título")
+_PEOPLE: Final = _fold_all(
+    "first name,last name,full name,given name,family name,surname,job title,department,phone,avatar,role,roles,"
+    "is admin,is staff,is superuser,is active,last login,date joined,email verified at,remember token"
+)
 _OWN_LABELS: Final = _PLACES | _TITLES | _FOLDERS | _TYPES | _IDENTIFIERS | _DATES | _FLAGS
 # A checkbox, a list of who has 2FA, and an empty list of custom fields.
 _EMPTY_VALUES: Final = frozenset({"", "true", "false", "yes", "no", "[]", "{}", '{"extrafields":[]}'})
+
+
+def has_site_label(labels: Iterable[str]) -> bool:
+    """Whether one of these labels means a URL or a site."""
+    return not _SITES.isdisjoint(map(fold_label, labels))
+
+
+def is_list_of_users(labels: Sequence[str]) -> bool:
+    """Whether records with these labels, in this order, are one system's users, and not a person's logins."""
+    folded = [fold_label(label) for label in labels]
+    begins_with_user = not (_USERS | _PEOPLE | {"id"}).isdisjoint(folded[:1])
+    describes_people = not _PEOPLE.isdisjoint(folded)
+    # Either sign alone occurs in exports: Dashlane begins with the user name, and NordPass has addresses.
+    if not _PURPOSES.isdisjoint(folded):
+        return begins_with_user and describes_people
+    return begins_with_user or describes_people
 
 
 def is_metadata_label(label: str, *, is_custom: bool = False) -> bool:

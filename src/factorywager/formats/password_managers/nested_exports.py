@@ -21,7 +21,7 @@ from .items import (
     fold_label,
     mark_exported,
 )
-from .metadata import is_metadata, is_metadata_label
+from .metadata import has_site_label, is_list_of_users, is_metadata, is_metadata_label
 
 # Members that show a password manager's item: of Enpass, of `op item get`, of Passman, and of Keeper.
 _ITEM_MEMBERS: Final = (
@@ -31,9 +31,10 @@ _ITEM_MEMBERS: Final = (
     frozenset({"title", "$type", "uid"}),
 )
 _DASHLANE_LOGINS: Final = "AUTHENTIFIANT"
-# A program's configuration has logins too, but not with these fields, and not in lists with these names.
+# A program's configuration has logins too, but rarely with these fields, and not in lists with these names.
 _EXPORT_LABELS: Final = NOTE_LABELS | SEED_LABELS | {"memo", "favorite", "isfavorite", "customfields", "extrafields"}
-_EXPORT_LISTS: Final = frozenset({"", "items", "logins", "records", "entries", "passwords"})
+_EXPORT_LISTS: Final = frozenset({"logins", "records", "entries", "passwords"})
+_GENERAL_LISTS: Final = frozenset({"", "items", "data", "accounts", "credentials", "secrets"})  # of either
 _TITLES: Final = ("title", "name", "label")
 _FIELD_LABELS: Final = ("label", "fieldName", "name", "title")
 _FIELD_VALUES: Final = ("value", "content", "totpUri", "timestamp")
@@ -63,7 +64,7 @@ def find_export_secrets(
     """
     members = _index_members(values)
     lists: set[KeyPath] = {(), ("items",)} if is_export else set(_find_item_lists(values, fields, members))
-    is_one_item = _is_known_item(members.get((), set()))
+    is_one_item = _is_known_item(members.get((), []))
     if not lists and not is_one_item:
         return {}
 
@@ -90,22 +91,22 @@ def mark_export_secret(found_value: FoundValue, path: KeyPath) -> FoundValue:
     return mark_exported(found_value)
 
 
-def _index_members(values: Mapping[KeyPath, str]) -> dict[KeyPath, set[str]]:
-    """The names in each object, by its path."""
-    members: dict[KeyPath, set[str]] = {}
+def _index_members(values: Mapping[KeyPath, str]) -> dict[KeyPath, list[str]]:
+    """The names in each object in their order, by its path."""
+    members: dict[KeyPath, dict[str, None]] = {}
     for path in values:
         for depth, member in enumerate(path):
             if isinstance(member, str):
-                members.setdefault(path[:depth], set()).add(member)
-    return members
+                members.setdefault(path[:depth], {})[member] = None
+    return {path: list(names) for path, names in members.items()}
 
 
-def _is_known_item(members: set[str]) -> bool:
-    return any(members >= signature for signature in _ITEM_MEMBERS)
+def _is_known_item(members: list[str]) -> bool:
+    return any(signature.issubset(members) for signature in _ITEM_MEMBERS)
 
 
 def _find_item_lists(
-    values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedField], members: Mapping[KeyPath, set[str]]
+    values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedField], members: Mapping[KeyPath, list[str]]
 ) -> Iterator[KeyPath]:
     """The paths of the lists that hold an export's items, without their indexes."""
     for path, names in members.items():
@@ -127,15 +128,21 @@ def _find_item_lists(
             yield _strip_indexes(login)
 
 
-def _is_exported_login(login: KeyPath, values: Mapping[KeyPath, str], members: Mapping[KeyPath, set[str]]) -> bool:
-    names = members.get(login, set())
-    has_title = not names.isdisjoint(_TITLES)
-    has_site = any(values.get((*login, name), "").startswith(("http://", "https://")) for name in names)
+def _is_exported_login(login: KeyPath, values: Mapping[KeyPath, str], members: Mapping[KeyPath, list[str]]) -> bool:
+    names = members.get(login, [])
+    list_name = str(login[-2]).lower() if len(login) > 1 else ""
+    if list_name not in _EXPORT_LISTS | _GENERAL_LISTS or is_list_of_users(names):
+        return False
+
+    has_title = any(name in _TITLES for name in names)
+    urls = (name for name in names if values.get((*login, name), "").startswith(("http://", "https://")))
+    has_site = has_site_label(urls)
     if not _EXPORT_LABELS.isdisjoint(map(fold_label, names)):
         return has_title or has_site
 
-    list_name = str(login[-2]) if len(login) > 1 else ""
-    return has_title and has_site and list_name in _EXPORT_LISTS
+    # A person has chosen a label with a space in it, so it is no setting.
+    has_custom_field = any(" " in name for name in names)
+    return has_title and has_site and (list_name in _EXPORT_LISTS or has_custom_field)
 
 
 def _find_item(path: KeyPath, lists: set[KeyPath]) -> KeyPath | None:
@@ -154,7 +161,7 @@ def _find_item(path: KeyPath, lists: set[KeyPath]) -> KeyPath | None:
 
 
 def _find_label(
-    path: KeyPath, item: KeyPath, values: Mapping[KeyPath, str], members: Mapping[KeyPath, set[str]]
+    path: KeyPath, item: KeyPath, values: Mapping[KeyPath, str], members: Mapping[KeyPath, list[str]]
 ) -> tuple[str, bool]:
     """A value's label, and whether the user chose it."""
     names = [part for part in path[len(item) :] if isinstance(part, str)]
@@ -162,7 +169,7 @@ def _find_label(
     element = find_element(path)
 
     # A field is an object in a list: `{"label": "Code", "value": …}`.
-    if len(element) > len(item) and not members.get(element, set()).isdisjoint((*_FIELD_VALUES, *_FIELD_LABELS)):
+    if len(element) > len(item) and not {*_FIELD_VALUES, *_FIELD_LABELS}.isdisjoint(members.get(element, [])):
         if member not in _FIELD_VALUES:
             return member, False
         labels = (values.get((*element, name)) for name in _FIELD_LABELS)
