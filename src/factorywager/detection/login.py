@@ -56,7 +56,27 @@ def parse_login(text: str) -> Login:
     if span is None:
         return Login(None, text)
     user, _, password = text[slice(*span)].partition(":")
-    return Login(unquote(user), unquote(password))
+    return Login(unquote(user), decode_password(password))
+
+
+def decode_password(written: str) -> str:
+    """A URL's password without its percent-encoding. `encode_password` gives its exact bytes."""
+    return unquote(written, errors="surrogateescape")
+
+
+def encode_password(text: str) -> bytes:
+    """The bytes to send for a password, or for a text that contains one."""
+    return text.encode("utf-8", "surrogateescape")
+
+
+def restore_password(password: str, text: str) -> str:
+    """The exact password of a URL in a text, given one whose bytes were replaced where they are not UTF-8."""
+    if "\N{REPLACEMENT CHARACTER}" not in password:
+        return password
+    candidates = (parse_login(text[scheme.start() :]).password for scheme in SCHEME.finditer(text))
+    return next(
+        (exact for exact in candidates if encode_password(exact).decode(errors="replace") == password), password
+    )
 
 
 def strip_login(text: str) -> str:

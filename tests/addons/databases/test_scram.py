@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
+
 import pytest
 
-from factorywager.addons.databases.postgresql import messages
+from factorywager.addons.databases.postgresql import messages, scram
 from factorywager.addons.databases.postgresql.proof import PasswordProof
-from factorywager.detection.login import Login
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError, PlatformError
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 
@@ -65,3 +67,9 @@ def test_login_fails_if_the_server_asks_for_the_password_twice() -> None:
     proof.answer(messages.AUTH_MD5.to_bytes(4) + b"salt")
     with pytest.raises(PlatformError, match="a second time"):
         proof.answer(messages.AUTH_PASSWORD.to_bytes(4))
+
+
+def test_password_that_is_not_utf_8_is_sent_and_hashed_with_its_exact_bytes() -> None:
+    login = parse_login("postgres://app:a%b7@db/shop")
+    assert messages.md5_verifier("app", login.password) == "md5" + hashlib.md5(b"a\xb7app").hexdigest()
+    assert scram._prepare_password(login.password) == b"a\xb7"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import subprocess
 from collections.abc import Callable, Iterator
@@ -106,6 +107,18 @@ class TestConformance(DriverConformance):
     @pytest.fixture
     def target(self, server: Server) -> Server:
         return server
+
+
+def test_rotation_revokes_a_password_that_is_not_utf_8(server: Server) -> None:
+    server.renew()
+    with server.session() as session:
+        session.command("ACL", "SETUSER", "app", "resetpass", "#" + hashlib.sha256(b"made-up\xb7").hexdigest())
+    first = server.url(Login("app", "made-up%b7"))
+    assert _client(first)
+    ref = store("login", first)
+    run(rotations().rotate(RotationTask(ref, "redis", server.options)))
+    assert _client(stored(ref))
+    assert not _client(first)
 
 
 @pytest.mark.smoke

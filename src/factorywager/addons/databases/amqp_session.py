@@ -6,7 +6,7 @@ import struct
 from functools import partial
 from typing import Final
 
-from factorywager.detection.login import Login
+from factorywager.detection.login import Login, encode_password
 from factorywager.errors import AuthenticationError, PlatformError
 from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
@@ -60,7 +60,7 @@ class AmqpSession(ServerSession):
 def _build_start_ok(login: Login) -> bytes:
     """The client's capabilities, its login (PLAIN, RFC 4616), and its language."""
     properties = b"\x0ccapabilitiesF" + _long_string(_CAPABILITY)
-    plain = f"\0{login.user}\0{login.password}".encode()
+    plain = encode_password(f"\0{login.user}\0{login.password}")
     return _long_string(properties) + b"\x05PLAIN" + _long_string(plain) + b"\x05en_US"
 
 

@@ -12,6 +12,7 @@ from hashlib import pbkdf2_hmac, sha1, sha256, sha512
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from factorywager.detection.login import encode_password
 from factorywager.errors import PlatformError, UnavailableError
 from factorywager.system.database_tls.policy import UnverifiedServerError
 
@@ -76,7 +77,7 @@ class AuthPlugin(NamedTuple):
 
 def native_answer(password: str, challenge: bytes) -> bytes:
     """The proof of a password for ``mysql_native_password``, which does not show it."""
-    inner = _sha1(password.encode())
+    inner = _sha1(encode_password(password))
     return _xor(inner, _sha1(challenge[:_CHALLENGE] + _sha1(inner)))
 
 
@@ -85,7 +86,7 @@ def _native(password: str, request: LoginChallenge) -> bytes:
 
 
 def _hash_native(password: str, _like: str) -> str:
-    return f"*{_sha1(_sha1(password.encode())).hex().upper()}"
+    return f"*{_sha1(_sha1(encode_password(password))).hex().upper()}"
 
 
 # --- MariaDB ----------------------------------------------------------------------------------------
@@ -109,7 +110,7 @@ def _hash_ed25519(password: str, _like: str) -> str:
 
 def _expand_ed25519_key(password: str) -> tuple[bytes, bytes]:
     """The scalar, and the prefix of nonces."""
-    raw = sha512(password.encode()).digest()
+    raw = sha512(encode_password(password)).digest()
     return bytes([raw[0] & 248, *raw[1:31], raw[31] & 63 | 64]), raw[32:]
 
 
@@ -150,7 +151,9 @@ def _hash_parsec(password: str, template: str) -> str:
 def _parsec_key(password: str, salt: bytes, work: int) -> Ed25519PrivateKey:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-    return Ed25519PrivateKey.from_private_bytes(pbkdf2_hmac("sha512", password.encode(), salt, 1024 << work, 32))
+    return Ed25519PrivateKey.from_private_bytes(
+        pbkdf2_hmac("sha512", encode_password(password), salt, 1024 << work, 32)
+    )
 
 
 # --- MySQL ------------------------------------------------------------------------------------------
@@ -159,16 +162,18 @@ def _parsec_key(password: str, salt: bytes, work: int) -> Ed25519PrivateKey:
 def _caching_sha2(password: str, request: LoginChallenge) -> bytes | None:
     if request.more is not None:
         return _plain(password, request) if request.more == _NOT_CACHED else None
-    inner = sha256(password.encode()).digest()
+    inner = sha256(encode_password(password)).digest()
     return _xor(inner, sha256(sha256(inner).digest() + request.challenge[:_CHALLENGE]).digest())
 
 
 def _hash_caching_sha2(password: str, template: str) -> str:
-    return template[:27] + _sha256_crypt(password.encode(), template[7:27].encode(), int(template[3:6], 16) * 1000)
+    return template[:27] + _sha256_crypt(
+        encode_password(password), template[7:27].encode(), int(template[3:6], 16) * 1000
+    )
 
 
 def _hash_sha256(password: str, template: str) -> str:
-    return f"{template[:23]}${_sha256_crypt(password.encode(), template[3:23].encode(), 5000)}"
+    return f"{template[:23]}${_sha256_crypt(encode_password(password), template[3:23].encode(), 5000)}"
 
 
 def _plain(password: str, request: LoginChallenge) -> bytes:
@@ -179,7 +184,7 @@ def _plain(password: str, request: LoginChallenge) -> bytes:
     """
     if not request.private:
         raise UnverifiedServerError
-    return password.encode() + b"\0"
+    return encode_password(password) + b"\0"
 
 
 def _sha256_crypt(password: bytes, salt: bytes, rounds: int) -> str:

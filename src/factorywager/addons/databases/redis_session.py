@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Final, TypeAlias
 
-from factorywager.detection.login import Login
+from factorywager.detection.login import Login, encode_password
 from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
@@ -39,7 +39,7 @@ class RedisSession(ServerSession):
         Raises:
             PlatformError: it refuses the command; ``native`` is its message.
         """
-        raw = [word.encode() for word in words]
+        raw = [encode_password(word) for word in words]
         self._stream.send(b"*%d\r\n" % len(raw) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in raw))
         return self._reply()
 

@@ -148,3 +148,10 @@ def test_virtual_env_is_not_shared_if_it_is_home_a_project_parent_a_symlink_or_n
     for name in ("", ".local", "a", "private", "a/shop/link"):
         environment = {"VIRTUAL_ENV": f"{home}/{name}"}
         assert find_install_target(["uv", "sync"], environment, f"{home}/a/shop", str(home)).environments == []
+
+
+@pytest.mark.parametrize("name", ["$UV_INDEX", ".git-credentials"])
+def test_password_that_is_not_utf_8_keeps_its_bytes(home: Path, name: str) -> None:
+    settings = {"$CARGO_REGISTRIES_A_INDEX": "https://a.test", name: "https://ada:madeUp%b7@a.test"}
+    logins = prepare(home, settings)[0].describe()["logins"]
+    assert b"madeUp\xb7" in [value.encode("utf-8", "surrogateescape") for _, value, _ in logins]

@@ -13,6 +13,7 @@ from factorywager.addons.broker.injector import CredentialInjector
 from factorywager.addons.broker.rejection import Rejection
 from factorywager.addons.broker.routes import Connector, reject_on_error
 from factorywager.addons.broker.streams import Stream, tunnel
+from factorywager.detection.login import encode_password
 from factorywager.system.database_tls.context import create_tls_context
 from factorywager.system.database_tls.options import read_tls_policy
 from factorywager.system.database_tls.policy import TlsMode
@@ -58,7 +59,7 @@ class RedisProxy:
             return
 
         try:
-            command[password_index] = database.login.password.encode()
+            command[password_index] = encode_password(database.login.password)
             await server.write(_encode_command(command) + client.rest)
             answer = await server.read()
             if answer.startswith(b"-"):  # the password is wrong, or was replaced

@@ -7,6 +7,8 @@ from hashlib import md5
 from struct import pack, unpack_from
 from typing import Final
 
+from factorywager.detection.login import encode_password
+
 SSL_REQUEST: Final = pack("!II", 8, 80_877_103)
 ENCRYPTIONS: Final = (pack("!I", 80_877_103), pack("!I", 80_877_104))  # what a client asks for first: TLS or GSSAPI's
 CANCEL: Final = pack("!I", 80_877_102)  # before the key of a session whose query is to end
@@ -75,13 +77,13 @@ def sasl_first(mechanism: str, text: bytes) -> bytes:
 
 def md5_response(user: str, secret: str, salt: bytes) -> bytes:
     """Encode the response to an MD5 challenge, used by roles whose password predates version 14."""
-    inner = md5((secret + user).encode(), usedforsecurity=False).hexdigest()
+    inner = md5(encode_password(secret + user), usedforsecurity=False).hexdigest()
     return password(b"md5" + md5(inner.encode() + salt, usedforsecurity=False).hexdigest().encode() + b"\0")
 
 
 def md5_verifier(user: str, secret: str) -> str:
     """A password as a server keeps it if ``password_encryption`` is ``md5`` (its manual, section 53.9)."""
-    return "md5" + md5((secret + user).encode(), usedforsecurity=False).hexdigest()
+    return "md5" + md5(encode_password(secret + user), usedforsecurity=False).hexdigest()
 
 
 def query(text: str) -> bytes:

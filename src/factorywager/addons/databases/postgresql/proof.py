@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from factorywager.detection.login import Login
+from factorywager.detection.login import Login, encode_password
 from factorywager.errors import PlatformError
 from factorywager.system.database_tls.policy import TlsPolicy, UnverifiedServerError
 
@@ -78,7 +78,7 @@ class PasswordProof:
                 if not self._policy.verifies_server:
                     raise UnverifiedServerError
                 self.is_given = True
-                return messages.password(self._login.password.encode() + b"\0")
+                return messages.password(encode_password(self._login.password) + b"\0")
             case messages.AUTH_MD5:
                 self.is_given = True
                 return messages.md5_response(self._login.user or "", self._login.password, body)

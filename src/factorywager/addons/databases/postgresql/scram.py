@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from scramp import ScramClient, ScramException
 from scramp.utils import saslprep
 
+from factorywager.detection.login import encode_password
 from factorywager.errors import AuthenticationError, PlatformError
 
 if TYPE_CHECKING:
@@ -91,4 +92,4 @@ def _prepare_password(password: str) -> bytes:
     try:
         return str(saslprep(password) or password).encode()
     except ScramException:
-        return password.encode()
+        return encode_password(password)

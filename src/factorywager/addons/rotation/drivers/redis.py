@@ -12,7 +12,7 @@ from urllib.parse import SplitResult
 
 from factorywager.addons.databases.redis_session import RedisSession
 from factorywager.addons.rotation.driver import Facts
-from factorywager.detection.login import Login
+from factorywager.detection.login import Login, encode_password
 from factorywager.errors import ConflictError, PlatformError
 from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
@@ -77,7 +77,7 @@ class RedisDriver(ServerDriver):
         """Add (``#``) or remove (``!``) a password, so that the change survives a restart."""
         user, password = self.login(value)
         try:
-            session.command("ACL", "SETUSER", user or "default", sign + sha256(password.encode()).hexdigest())
+            session.command("ACL", "SETUSER", user or "default", sign + sha256(encode_password(password)).hexdigest())
         except PlatformError as error:
             if _NO_SUCH_PASSWORD not in str(error.native):
                 raise

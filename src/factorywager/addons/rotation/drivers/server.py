@@ -16,7 +16,7 @@ from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urls
 
 from factorywager.addons.rotation.driver import ContinuedMeans, Facts, Means
 from factorywager.addons.rotation.embedded_secret import MEMBER_OPTION, ambiguous_secret_error
-from factorywager.detection.login import Login
+from factorywager.detection.login import Login, restore_password
 from factorywager.errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
 from factorywager.flow import Deadline, Flow, Work
 from factorywager.matching.logins import FoundLogin, apply_libpq_parameters, find_logins, replace_login
@@ -313,7 +313,7 @@ class ServerDriver(Generated):
     def login(self, value: str) -> Login:
         """The user and the password of a value."""
         access = self.access(value)
-        password = value.rstrip(_LINE_ENDS) if access is None else access.login.password
+        password = value.rstrip(_LINE_ENDS) if access is None else restore_password(access.login.password, value)
         user = None if access is None else access.login.user
         return Login(user or unquote(self.server_urls(value)[0].username or "") or None, password)
 

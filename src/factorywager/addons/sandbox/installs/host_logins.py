@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from urllib.parse import unquote, urlsplit
 
+from factorywager.detection.login import decode_password
 from factorywager.errors import CorruptError
 
 from .registries import TOKEN_LENGTH, Registries, RegistryServer, parse_server
@@ -76,5 +77,5 @@ def _find_saved_login(urls: list[str], server: RegistryServer) -> tuple[str, str
     for url in urls:
         if parse_server(url) == server:
             parts = urlsplit(url)
-            return unquote(parts.username or ""), unquote(parts.password or "")
+            return unquote(parts.username or ""), decode_password(parts.password or "")
     return None

@@ -12,6 +12,8 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote, unquote, urlsplit
 
+from factorywager.detection.login import decode_password
+
 from .workspace import read_text
 
 _URL: Final = re.compile(r"""(?P<scheme>https?)://(?:(?P<login>[^\s/"'<>]*)@)?(?P<rest>[^\s"'<>,]+)""", re.IGNORECASE)
@@ -137,7 +139,8 @@ class Registries:
             if not match["login"] or "${" in match["login"]:
                 return match[0]
             server, url = parse_server(match[0]), f"{match['scheme']}://{match['rest']}"
-            user, _, password = map(unquote, match["login"].partition(":"))
+            written_user, _, written_password = match["login"].partition(":")
+            user, password = unquote(written_user), decode_password(written_password)
             if uses_keyring and not password:
                 services = (url, f"{url.rstrip('/')}/", match["rest"].partition("/")[0])
                 password = next(
