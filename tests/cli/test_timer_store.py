@@ -222,3 +222,26 @@ def test_each_store_on_a_server_has_its_own_variables() -> None:
 def test_schtasks_command_suits_the_shell(monkeypatch: pytest.MonkeyPatch, system: str, start: str) -> None:
     monkeypatch.setenv("MSYSTEM", system)
     assert format_schtasks_command("/create").startswith(start)
+
+
+def test_dry_run_plans_a_timer_for_a_folder_that_does_not_exist_yet(command: CommandLine) -> None:
+    shell = _define_store(command, "PASSWORD_STORE_DIR") | {"PASSWORD_STORE_DIR": "entries"}
+    assert "--store=mine" in command.fw(BACKUP, "--store=mine", "--install-timer=cron", "--dry-run", env=shell).text
+
+
+def test_crontab_line_gets_only_the_short_folders_of_a_long_path(command: CommandLine) -> None:
+    folders = [command.directory / "Program Files" / f"tool{number}" for number in range(30)]
+    for folder in folders:
+        folder.mkdir(parents=True)
+    shell = AWS | {"PATH": ":".join([*map(str, folders), "/usr/bin"])}
+    words = shlex.split(command.fw("rotate --store aws --install-timer cron", env=shell).text)
+    (path,) = [word for word in words if word.startswith("PATH=")]
+    assert len(path) < 400
+    assert path.endswith("/usr/bin")
+
+
+def test_schedulers_own_certificates_do_not_stop_a_timer(monkeypatch: pytest.MonkeyPatch) -> None:
+    from factorywager.cli.timer_store import _reject_scheduler_settings
+
+    monkeypatch.delenv("SSL_CERT_FILE", raising=False)
+    _reject_scheduler_settings("aws", {"SSL_CERT_FILE": "/etc/ssl/bundle.crt"})

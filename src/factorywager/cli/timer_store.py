@@ -19,7 +19,7 @@ from factorywager.model.settings import (
 )
 from factorywager.stores.programs import resolve_path_variable
 from factorywager.stores.provider import find_store_address, is_user_store
-from factorywager.stores.variables import has_known_variables, list_variables
+from factorywager.stores.variables import has_known_variables, is_network_variable, list_variables
 from factorywager.system.processes import Command, RunProcess
 from factorywager.system.scheduler_environment import read_scheduler_environment
 from factorywager.system.timers import build_command
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 _PATH_SETTINGS: Final = (HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE, TEAM_IDENTITY_FILE)
 _URL_WITH_LOGIN: Final = re.compile(r"(?:\w+://)?[^/\s]*@")
+_MAX_CRON_PATH: Final = 300  # characters; Debian's cron rejects a command of 1,000
 _LIST_TIMEOUT: Final = 60.0  # seconds
 _MAX_LIST_SIZE: Final = 64 << 20  # bytes
 
@@ -67,7 +68,7 @@ def plan_timer_store(session: Session, kind: str, directory: str) -> TimerStore:
     scheduler = session.run(read_scheduler_environment(kind))
     # It finds the programs that log in, and age's plugins. A task gets the PATH that Windows has saved.
     if kind != "task-scheduler":
-        environment["PATH"] = _list_program_folders()
+        environment["PATH"] = _list_program_folders(kind)
     if session.store == "team":
         return TimerStore(_name_team_file(session, directory), environment)
 
@@ -79,9 +80,13 @@ def plan_timer_store(session: Session, kind: str, directory: str) -> TimerStore:
     return timer_store
 
 
-def _list_program_folders() -> str:
-    folders = dict.fromkeys(os.environ.get("PATH", os.defpath).split(os.pathsep))
-    return os.pathsep.join(folder for folder in folders if os.path.isabs(folder) and os.path.isdir(folder))
+def _list_program_folders(kind: str) -> str:
+    listed = dict.fromkeys(os.environ.get("PATH", os.defpath).split(os.pathsep))
+    folders = [folder for folder in listed if os.path.isabs(folder) and os.path.isdir(folder)]
+    # The longest are the least likely to be needed, such as those of Windows under WSL.
+    while kind == "cron" and len(os.pathsep.join(folders)) > _MAX_CRON_PATH:
+        folders.remove(max(folders, key=len))
+    return os.pathsep.join(folders)
 
 
 def _read_store_variables(store: str) -> tuple[dict[str, str], list[str]]:
@@ -129,7 +134,7 @@ def _reject_scheduler_settings(store: str, scheduler: Mapping[str, str]) -> None
         return
     variables = list_variables(store)
     for name in (*variables.settings, *variables.paths):
-        if scheduler.get(name) and not os.environ.get(name) and not name.upper().endswith("_PROXY"):
+        if scheduler.get(name) and not os.environ.get(name) and not is_network_variable(name):
             raise UnavailableError(
                 f"cannot install a timer: the scheduler sets {name}, and this shell does not",
                 hint=f"set {name} to the value that the timer should use, then try again",
@@ -158,7 +163,8 @@ def _reject_other_login(
         if missing and has_known_variables(store):
             raise _make_shell_only_error(store, missing)
         return
-    if session.run(_list_secrets(timer_store.name, {**scheduler, **timer_store.environment}, directory)) != in_shell:
+    folder = directory if os.path.isdir(directory) else os.path.dirname(directory)  # a dry run does not create it
+    if session.run(_list_secrets(timer_store.name, {**scheduler, **timer_store.environment}, folder)) != in_shell:
         raise _make_shell_only_error(store, missing)
 
 

@@ -91,6 +91,11 @@ def has_known_variables(store: str) -> bool:
     return store in _SERVERS
 
 
+def is_network_variable(name: str) -> bool:
+    """Whether a variable only says how to reach a server, and so selects no account."""
+    return name in (*_NETWORK.settings, *_NETWORK.paths)
+
+
 def list_variables(store: str) -> StoreVariables:
     """Return the variables of a store that is not on this machine, or that runs a program."""
     if store in _SERVERS:
