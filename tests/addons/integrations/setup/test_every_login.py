@@ -170,7 +170,8 @@ def test_a_login_is_erased_wherever_the_plaintext_helper_is_set(place: Place, le
     elif level == "included":
         place.git("config include.path", str(place.write("more", f"[credential]\n\thelper = {helper}\n")))
     elif level == "variable":
-        place.helpers.env["GIT_CONFIG_PARAMETERS"] = f"'credential.helper={helper}'"
+        file = _save(place, other)
+        place.helpers.env["GIT_CONFIG_PARAMETERS"] = "'credential.helper=store'"
     else:
         place.git("config credential.helper", helper)
         place.git("-c user.name=a -c user.email=a@example.com commit -q --allow-empty -m a")
@@ -193,6 +194,27 @@ def test_a_login_that_the_users_own_file_already_had_is_not_erased(place: Place)
     file = place.write("logins", "http://bob:made-up@example.com\n")
     place.git("config credential.helper", f"store --file {file}")
     assert _credential(place, "approve", "url=http://example.com\nusername=bob\npassword=made-up\n").stderr == ""
+
+
+def test_a_file_that_the_command_line_names_keeps_its_login(place: Place) -> None:
+    _integrate_outside_of_a_repository(place, "example.com")
+    file = place.write("logins", "")
+    place.helpers.env["GIT_CONFIG_PARAMETERS"] = f"'credential.helper=store --file {file}'"
+    assert _credential(place, "approve", f"url=http://example.com\nusername=ann\npassword={TOKEN}\n").stderr == ""
+    assert TOKEN in file.read_text()
+
+
+def test_the_eraser_leaves_a_login_that_an_undo_has_put_back(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+    (git,) = require("git")
+    file = _integrate_outside_of_a_repository(place, "example.com")
+    monkeypatch.setattr(git_eraser.os, "environ", dict(place.env))
+    monkeypatch.chdir(place.home)
+    helpers = git_eraser.read_helpers(git)
+    place.fw("integrate git --undo")
+
+    login = f"protocol=http\nhost=example.com\nusername=ann\npassword={TOKEN}\n"
+    git_eraser.erase_when_written(git, "store", login.encode(), helpers)
+    assert TOKEN in file.read_text()
 
 
 def test_a_login_that_the_store_did_not_take_is_not_erased(place: Place) -> None:

@@ -24,13 +24,25 @@ def has_login(git: str, helper: str, login: bytes) -> bool:
     return b"\npassword=" + password in _run_git(git, helper, "fill", request + b"\n")
 
 
-def erase_when_written(git: str, helper: str, login: bytes) -> None:
-    """Erase the login whenever it appears, until git has had the time to write it."""
+def read_helpers(git: str) -> bytes:
+    """Return git's settings for credential helpers."""
+    return _run([git, "config", "--get-regexp", r"^credential\.(.*\.)?helper$"], b"")
+
+
+def erase_when_written(git: str, helper: str, login: bytes, helpers: bytes) -> None:
+    """Erase the login whenever it appears, until git has had the time to write it.
+
+    Args:
+        helpers: what `read_helpers` returned while git was waiting for our helper.
+    """
     start = time.monotonic()
     end = start + _GIVE_UP
     while True:
         now = time.monotonic()
         if has_login(git, helper, login):
+            # `fw integrate git --undo` has put the login back, and git needs it there.
+            if read_helpers(git) != helpers:
+                return
             _run_git(git, helper, "reject", login)
             end = min(end, time.monotonic() + _LINGER)
         if now >= end:
@@ -40,7 +52,10 @@ def erase_when_written(git: str, helper: str, login: bytes) -> None:
 
 
 def _run_git(git: str, helper: str, action: str, request: bytes) -> bytes:
-    argv = [git, "-c", "credential.helper=", "-c", f"credential.helper={helper}", "credential", action]
+    return _run([git, "-c", "credential.helper=", "-c", f"credential.helper={helper}", "credential", action], request)
+
+
+def _run(argv: list[str], request: bytes) -> bytes:
     try:
         done = subprocess.run(  # noqa: S603
             argv,
@@ -59,5 +74,6 @@ def _run_git(git: str, helper: str, action: str, request: bytes) -> bytes:
 if __name__ == "__main__":
     request = sys.stdin.buffer.read()
     # Our helper waits until standard output is closed. Standard error is the null device.
+    settings = read_helpers(sys.argv[1])
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
-    erase_when_written(sys.argv[1], sys.argv[2], request)
+    erase_when_written(sys.argv[1], sys.argv[2], request, settings)

@@ -65,6 +65,9 @@ def erase_plaintext(attributes: Mapping[str, str], environment: Mapping[str, str
 
     warnings = []
     for helper in _find_later_helpers(settings, attributes):
+        # A command that names a file is meant to fill it, as for a container.
+        if not is_default_store(helper, ()) and not helper.origin:
+            continue
         # The user's own file, which `integrate` does not move, may serve repositories that do not ask the store.
         if not is_default_store(helper, ()) and git_eraser.has_login(git, helper.value, login):
             continue
