@@ -1,4 +1,4 @@
-"""Records which entries commands have deleted, so that pruning can tell them from entries that were lost.
+"""Records which entries a command or the library has deleted, so that pruning can tell them from lost ones.
 
 It also records which ones only went back into their files, so that a sync does not take them for deleted.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from contextlib import suppress
 from typing import Final
 
@@ -19,6 +19,7 @@ from factorywager.system.files.private import create_private, make_private_direc
 RECORDS_DIRECTORY: Final = "backups"
 
 _RELEASED: Final = "released"
+_MOVED: Final = "moved-"
 
 
 def hash_name(store: str, ref: Ref) -> str:
@@ -28,15 +29,33 @@ def hash_name(store: str, ref: Ref) -> str:
     return blake2b(repr((store, *ref)).encode(), digest_size=8).hexdigest()
 
 
-def record_deletions(entries: Iterable[tuple[str, Ref]]) -> None:
-    """Record these entries, each with its store's name, if this computer has made backups into a folder."""
+def record_deletions(entries: Iterable[tuple[str, Ref]], *, is_moved: bool = False) -> None:
+    """Record these entries, each with its store's name, if this computer has made backups.
+
+    Args:
+        is_moved: whether their values have other names now, or are back in their files.
+    """
+    prefix = _MOVED if is_moved else ""
     with suppress(StoreError, OSError):  # at worst, a backup is kept longer
         if os.path.isdir(records_directory(RECORDS_DIRECTORY, "indexes")):
             directory = records_directory(RECORDS_DIRECTORY, "deleted")
             make_private_directory(directory)
             for store, ref in entries:
                 try_remove(path := os.path.join(directory, hash_name(store, ref)))
-                create_private(path, os.urandom(8).hex().encode())
+                create_private(path, f"{prefix}{os.urandom(8).hex()}".encode())
+
+
+def is_move(deletion: str | None) -> bool:
+    """Whether a result of `read_deletion` stands for a value that has only moved."""
+    return deletion is not None and deletion.startswith(_MOVED)
+
+
+def forget_deletions(needed: Container[str]) -> None:
+    """Remove the record of each deletion, except for these results of `hash_name`."""
+    with suppress(StoreError, OSError):
+        for name_hash in os.listdir(records_directory(RECORDS_DIRECTORY, "deleted")):
+            if name_hash not in needed:
+                try_remove(_locate_deletion(name_hash))
 
 
 def record_released(store: str, refs: Iterable[Ref]) -> None:

@@ -14,6 +14,7 @@ from factorywager.addons.backup import file, indexes
 from factorywager.blocking import Secrets
 from factorywager.errors import StorageFullError
 from factorywager.model.standard_names import SERVICE
+from factorywager.records import deletions
 from harness.backups import KEY, PUBLIC
 from harness.in_process import fw
 from harness.process import eventually
@@ -124,7 +125,8 @@ def damage(daemon):
 
 
 def lose(name):
-    with Secrets() as secrets:
+    """Delete an entry as another program does, which records nothing."""
+    with Secrets() as secrets, patch.object(deletions, "record_deletions"):
         assert secrets.delete(SERVICE, name)
 
 
@@ -507,3 +509,76 @@ def test_hint_leads_to_a_restore_of_a_sealed_vault_after_a_reset(daemon, vault):
     fw(hint.partition("`fw ")[2].partition("`")[0], status=_CORRUPT)
     fw("store restore n.age --key key")
     assert fw("get", _NAMES[0]).text == "old\n"
+
+
+@pytest.mark.parametrize(
+    "delete",
+    [
+        lambda secrets: secrets.delete(SERVICE, _NAMES[0]),
+        lambda secrets: secrets.set(SERVICE, _NAMES[0], ""),
+        lambda secrets: secrets.set_many(SERVICE, {_NAMES[0]: ""}),
+    ],
+    ids=["delete", "empty value", "set_many"],
+)
+def test_no_extra_backup_stays_after_the_library_has_deleted_a_secret(reset_store, nightly, delete):
+    store("old")
+    back_up(nightly)
+    with Secrets() as secrets:
+        delete(secrets)
+
+    back_up(nightly)
+    assert len(list_backups()) == 1
+
+
+@pytest.mark.parametrize("is_dry_run", [True, False], ids=["dry run", "already lost"])
+def test_deletion_that_removed_nothing_does_not_excuse_a_loss(vault, nightly, is_dry_run):
+    store("old")
+    good = back_up_earlier(nightly)
+    if is_dry_run:
+        fw("delete", _NAMES[0], "--dry-run")
+    lose(_NAMES[0])
+    with Secrets() as secrets:
+        secrets.delete(SERVICE, _NAMES[0])
+
+    back_up(nightly)
+    assert good in list_backups()
+
+
+def test_no_extra_backup_stays_after_a_whole_service_is_deleted(reset_store, nightly):
+    store("old")
+    fw("set one --service other", stdin="old")
+    back_up(nightly)
+    fw("delete --all --service other --yes")
+
+    back_up(nightly)
+    assert len(list_backups()) == 1
+
+
+def test_backup_forgets_the_deletions_of_names_that_no_backup_has(vault, nightly):
+    store("old")
+    back_up(nightly)
+    store("new", ["session"])
+    fw("delete session --yes")
+
+    back_up(nightly)
+    assert list_records("deleted/*") == []
+
+
+def test_no_extra_backup_stays_after_the_only_secret_is_renamed(vault, nightly):
+    store("old", ["one"])
+    back_up(nightly)
+    fw("secret rename one other")
+
+    back_up(nightly)
+    assert len(list_backups()) == 1
+
+
+def test_no_extra_backup_stays_after_an_import_of_most_secrets_is_undone(vault, nightly):
+    store("old", ["one"])
+    Path(".env").write_text("API_TOKEN=made_up_value_01\nDB_PASSWORD=made_up_value_02\n")
+    fw("import --yes")
+    back_up(nightly)
+    fw("import --undo --yes")
+
+    back_up(nightly)
+    assert len(list_backups()) == 1

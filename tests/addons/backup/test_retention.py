@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -87,7 +88,7 @@ def test_keep_option_retains_no_extra_backup_after_ordinary_updates_and_deletion
 
 def _lose(*names: str) -> None:
     """Remove entries as another program would."""
-    with Secrets("vault") as secrets:
+    with Secrets("vault") as secrets, patch("factorywager.records.deletions.record_deletions"):
         for name in names:
             assert secrets.delete("com.factorywager.cli", name)
 
@@ -134,3 +135,29 @@ def test_temporary_file_of_a_killed_backup_is_removed(command: CommandLine) -> N
         os.utime(command.directory / name, (0, 0))
     second = _back_up(command)
     assert _list(command) == {second, running, foreign}
+
+
+@pytest.mark.parametrize(
+    ("names", "kept"),
+    [("a b c", 1), ("a b c d e", 1), ("a b", 2), ("a b d", 2), ("a b d e", 2)],
+    ids=["same", "added", "lost", "lost and added", "lost and more added"],
+)
+def test_job_with_a_new_home_keeps_another_backup_only_after_a_loss(
+    command: CommandLine, names: str, kept: int
+) -> None:
+    config = command.directory / "config/factorywager/stores.toml"
+    config.parent.mkdir(parents=True)
+    for night, listed in enumerate(["a b c", "a b c", names]):
+        entries = ", ".join(f'"app/{name}"' for name in listed.split())
+        config.write_text(f'[mine]\nget = ["echo", "{night}", "{{entry}}"]\nlist = ["printf", \'%s\\n\', {entries}]\n')
+        job = {"XDG_CONFIG_HOME": str(config.parents[1]), "FACTORYWAGER_HOME": str(command.directory / f"home{night}")}
+        command.fw("store backup s.age --force --store mine --to", str(KEY.public), env=job)
+    assert len(list(command.directory.glob("s.kept-*"))) == kept
+
+
+def test_job_with_a_new_home_keeps_the_backup_of_a_keyring_or_vault(command: CommandLine) -> None:
+    for night in range(2):
+        job = {"FACTORYWAGER_HOME": str(command.directory / f"home{night}")}
+        command.fw("set one", stdin=b"made-up", env=job)
+        command.fw("store backup s.age --force --to", str(KEY.public), env=job)
+    assert list(command.directory.glob(".s.age*")) == []

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from factorywager.errors import StoreError
 from factorywager.model.home import records_directory
 from factorywager.model.stored_format import StoredFormat
-from factorywager.records.deletions import RECORDS_DIRECTORY, hash_name, read_deletion, was_deleted
+from factorywager.records.deletions import RECORDS_DIRECTORY, forget_deletions, hash_name, read_deletion, was_deleted
 from factorywager.stores.provider import is_system_keyring
 from factorywager.system.files.private import make_private_directory, try_remove
 from factorywager.system.files.writing import write_atomically
@@ -153,6 +153,14 @@ def list_entries(name: str) -> frozenset[str]:
     with suppress(StoreError, OSError, ValueError):
         return _read_hashes(name, _HASHES)
     return frozenset()
+
+
+def prune_deletions() -> None:
+    """Forget the deletions of entries that no backup has. A program may delete new names all day."""
+    with suppress(StoreError, OSError):
+        files = os.listdir(records_directory(RECORDS_DIRECTORY, "indexes"))
+        names = [file.removesuffix(f".{_HASHES}") for file in files if file.endswith(f".{_HASHES}")]
+        forget_deletions({get_name_hash(entry) for name in names for entry in list_entries(name)})
 
 
 def has_losses(name: str) -> bool:
