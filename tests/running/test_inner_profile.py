@@ -12,8 +12,9 @@ from migration.importing.workshop import OTHER, SECRET, import_files, write
 pytestmark = pytest.mark.posix("a shell script in the place of npm")
 
 
-def _import_project(command: CommandLine, script: str) -> None:
+def _import_project(command: CommandLine, script: str, code: str = "") -> None:
     files = {".env": f"API_TOKEN={SECRET}\n", ".env.production": f"API_TOKEN={OTHER}\n"}
+    write(command, {"app.js": code})
     import_files(command, files, *files)
     scripts = {"live": script, "other": "FACTORYWAGER_PROFILE=staging node app.js"}
     write(command, {"package.json": json.dumps({"scripts": scripts}), "bin/npm": "#!/bin/sh\necho $API_TOKEN\n"})
@@ -25,6 +26,12 @@ def test_run_refuses_a_script_that_only_starts_node_for_a_deployment(command: Co
     done = command.fw("run -- npm run live", env={"PATH": str(command.directory / "bin")}, status=12)
     assert done.text == ""
     assert "`fw run --profile production`" in done.err
+
+
+def test_run_starts_such_a_script_if_the_app_loads_the_profiles_file(command: CommandLine) -> None:
+    code = "require('dotenv').config({ path: '.env.production' })"
+    _import_project(command, "FACTORYWAGER_PROFILE=production node app.js", code)
+    command.fw("run -- npm run live", env={"PATH": str(command.directory / "bin")})
 
 
 @pytest.mark.parametrize(

@@ -36,7 +36,10 @@ deploy:
     "compose.live.yaml": "services:\n  app: {environment: [DEBUG]}",
     "compose.tools.yaml": "services:\n  app: {image: a, env_file: .env, profiles: [tools]}",
     "compose.chosen.yaml": "services:\n  app:\n    env_file: ${FILE:-.env}",
-    "package.json": '{"scripts": {"up": "docker compose up", "lint": "eslint . && prettier -c ."}}',
+    "package.json": """{"scripts": {
+"up": "docker compose up", "start": "npm run up", "loop": "npm run loop", "lint": "eslint . && prettier -c .",
+"prepared": "docker compose up", "preprepared": "./render", "steps": "docker compose up $SERVICES",
+"own": "COMPOSE_FILE=other.yaml docker compose up db"}}""",
 }
 _OVERRIDE = "from dotenv import load_dotenv\nload_dotenv(override=True)"
 
@@ -72,7 +75,15 @@ def _judge(shop: Checkout, command: str, **options: object) -> str:
         ("docker compose -f compose.chosen.yaml up", WARNED),
         ("docker compose --dry-run up", WARNED),
         ("COMPOSE_FILE=compose.yaml docker compose up", WARNED),
-        ("npm run up", WARNED),
+        ("npm run up", REFUSED),
+        ("npm start", REFUSED),
+        ("yarn -s up", REFUSED),
+        ("npm run up -- db", SILENT),
+        ("npm run up -w api", WARNED),
+        ("npm run prepared", WARNED),
+        ("npm run steps", WARNED),
+        ("npm run own", WARNED),
+        ("npm run loop", WARNED),
         ("sh up.sh", WARNED),
         ("make", SILENT),
         ("make -s migrate URL=x", SILENT),
@@ -187,7 +198,8 @@ def test_only_a_command_that_may_start_env_cmd_is_warned_of(shop: Checkout, comm
         ("npx dotenv --no-expand -- node a.js", "Zk39$xQp7", SILENT),
         ("npx dotenv -- node a.js", "Zk39$1Qp7", WARNED),
         ("npx dotenv -- node a.js", "Zk39xQp7$", SILENT),
-        ("npm run migrate", "Zk39$xQp7", WARNED),
+        ("npm run migrate", "Zk39$xQp7", REFUSED),
+        ("npx dotenv -- eslint .", "Zk39$xQp7", WARNED),
         ("sh start.sh", "Zk39$xQp7", WARNED),
         ("npm start", "Zk39$xQp7", SILENT),
         ("git commit", "Zk39$xQp7", SILENT),

@@ -33,7 +33,24 @@ def _judge(shop: Checkout, command: str) -> str:
         ("set -a; . ./.env; set +a\npython app.py", REFUSED),
         ("export $(grep ^DB_ .env)\nnode app.js", REFUSED),
         (f"{_EXPORT}\n./upload", WARNED),
-        (f'if [ -z "$DB_HOST" ]; then\n{_EXPORT}\nfi\nnode app.js', WARNED),
+        ("[ -f .env ] && . ./.env\nsource venv/bin/activate\npython app.py", REFUSED),
+        ("if test -f .env; then . ./.env; fi\npython app.py", REFUSED),
+        ('ROOT=$(dirname "$0")\necho "starting"; true\n. "$ROOT/.env"\nnode app.js', REFUSED),
+        (f'if [ -z "$CI" ]; then\n{_EXPORT}\nfi\nnode app.js', WARNED),
+        ('[ -z "$CI" ] && . ./.env\nnode app.js', WARNED),
+        ("$DEVELOP && . ./.env\nnode app.js", WARNED),
+        ("if [ -f .dev ]; then\n. ./.env\nfi\nnode app.js", WARNED),
+        ("env $(cat .env) true\nnode app.js", WARNED),
+        ('. "$OTHER/.env"\nnode app.js', WARNED),
+        ('cd "$(dirname "$0")/.."\n. ./.env\nnode app.js', WARNED),
+        ('. ./.env\ncase "$1" in db) psql "$DB_HOST";; esac', WARNED),
+        (". ./.env\n. ./live.conf\nnode app.js", WARNED),
+        (". ./.env\npython -m ruff check", WARNED),
+        ('test -z "$DB_HOST" && . ./.env\nnode app.js', SILENT),
+        ('KEPT=$DB_HOST\n. ./.env\nnode app.js "$KEPT"', SILENT),
+        ('echo "source .env to get a shell"\nnode app.js', SILENT),
+        ('. "$HOME/.env"\nnode app.js', SILENT),
+        ('. "$ROOT/db/.env"\nnode app.js', SILENT),
         (f"{_EXPORT}\nDB_HOST=other node app.js", WARNED),
         ("env $(cat .env | xargs) node app.js", WARNED),
         (f"# {_EXPORT}\nnode app.js", SILENT),
@@ -55,11 +72,12 @@ def test_a_typed_script_is_refused_only_if_it_certainly_uses_the_wrong_value(sho
 @pytest.mark.parametrize(
     ("command", "expected"),
     [
-        *((command, WARNED) for command in ("npm start", "npm run inline", "make serve", "bin/deploy")),
+        ("npm start", REFUSED),
+        *((command, WARNED) for command in ("npm run inline", "make serve", "bin/deploy")),
         *((command, SILENT) for command in ("npm run other", "make other", "node app.js", "cat start.sh")),
     ],
 )
-def test_a_command_that_starts_such_a_script_is_warned(shop: Checkout, command, expected) -> None:
+def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, command, expected) -> None:
     files = {
         "start.sh": f"{_EXPORT}\nnode app.js",
         "bin/deploy": "#!/usr/bin/env bash\n./start.sh",
@@ -68,6 +86,12 @@ def test_a_command_that_starts_such_a_script_is_warned(shop: Checkout, command, 
     }
     shop.add({**_FILES, **files}, toml=PRODUCTION)
     assert _judge(shop, command) == expected
+
+
+@pytest.mark.parametrize(("folder", "expected"), [("/..", REFUSED), ("", WARNED)])
+def test_a_script_in_a_subfolder_is_refused_only_if_it_goes_to_the_files(shop: Checkout, folder, expected) -> None:
+    shop.add({**_FILES, "bin/start.sh": f'cd "$(dirname "$0"){folder}"\n. ./.env\nnode app.js'}, toml=PRODUCTION)
+    assert _judge(shop, "bin/start.sh") == expected
 
 
 @pytest.mark.external

@@ -12,7 +12,7 @@ from factorywager.errors import CorruptError
 from factorywager.formats.compose import ComposeService, list_values, parse_services
 from factorywager.model.paths import get_current_directory, identify_path
 
-from .usage.programs import strip_launchers
+from .usage.programs import read_certain_command, strip_launchers
 from .usage.source_files import read_source
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ def find_service_taking(
 
 def _list_compose_arguments(argv: Sequence[str]) -> Sequence[str]:
     """Return the words after ``docker compose``; none for any other command."""
-    words = strip_launchers(argv)
+    words = read_certain_command(argv) or strip_launchers(argv)
     if words[:2] == ["docker", "compose"]:
         return words[2:]
     return words[1:] if words[:1] == ["docker-compose"] else []

@@ -11,11 +11,12 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
+from factorywager.model.home import user_home
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import format_path, get_current_directory, identify_path
 
 from .usage.modes import add_lifecycle_scripts, find_scripts
-from .usage.programs import find_runtime, strip_launchers
+from .usage.programs import find_runtime, is_tooling, strip_launchers
 from .usage.source_files import read_source, remove_comments
 
 if TYPE_CHECKING:
@@ -31,8 +32,11 @@ _OPERANDS: Final = {
 _COMPUTED: Final = r"""\A["']?[^\s"']*\$+(?:\w+|\{[^}]*\}|\(\w+\))["']?(?:\s|\Z)"""  # as in `. "$ENV_FILE"`
 _RESTORES: Final = r"(?s)\b(?:export -p|declare -[px]{2})\b.*\beval\b"
 _ONLY_NAMES: Final = r"s/=|\bcut\b|\bawk -F"
-_FILE_TEST: Final = r"(?:if +)?(?:\[\[? +-[efrs] +\S+ +\]\]?|test +-[efrs] +\S+)\s*(?:&&|;?\s*then)"
-_BRANCH: Final = r"\b(?:if|case|while|for|function|exit|exec)\b|\(\)\s*\{|\|\||\]\s*&&|<<"
+_QUOTED: Final = r"""\b(?:echo|printf|ssh)\b[^"'\n;&|]*(?:"[^"\n]*|'[^'\n]*)\Z"""
+_FILE_TEST: Final = r"""(?:if +)?(?:\[\[?|test) +-[efrs] +\S*\.env["']?(?: +\]\]?)?\s*(?:&&|;?\s*then)"""
+_SHELL_OPTIONS: Final = r"\s*(?:set [\w +-]+(?:;|&&)\s*)*"
+_BRANCH: Final = r"\b(?:if|elif|else|case|while|until|for|function|exit)\b|\(\)\s*\{|(?:\]|\btest .*) *(?:&&|\|\|)"
+_OTHER_LOAD: Final = r"(?m)(?:^|[\s;&|])(?:source|\.) +(?!.*/activate\b)\S|\b(?:export|env|eval) .*(?:\$\(|`)"
 _PROGRAM: Final = rf"(?m)(?:^|[;&|]|\b(?:exec|then|source|{_SHELL}(?: -\w+)*) |(?<!\S)\. )(?=[ \t]*([\w./-]+))"
 _MAX_SCRIPTS: Final = 20
 
@@ -48,11 +52,13 @@ class ShellLoad(NamedTuple):
     """One line that loads a file.
 
     Attributes:
+        text: the command that does so.
         is_sourced: whether the shell expands the file's values, unlike with ``export $(…)``.
         before, after: the rest of the script.
     """
 
     title: str
+    text: str
     is_sourced: bool
     before: str
     after: str
@@ -76,19 +82,42 @@ def find_certain_load(layout: DotenvLayout, command: Sequence[str], name: str) -
     if identify_path(get_current_directory()) != identify_path(layout.table.directory):
         return None
 
-    # Only a test for the file itself may come first, and a change to the script's own folder.
+    is_certain = _always_runs(load) and _reads_current_folder(load, path) and _uses_value(load.after, name)
+    return load if is_certain else None
+
+
+def _always_runs(load: ShellLoad) -> bool:
+    """Whether a load lasts, and depends on nothing but a test for the file itself."""
     before = re.sub(_FILE_TEST, "", load.before)
     before = re.sub(r"(?m)^cd .*dirname.*", "", before)
-    if re.search(rf"{_BRANCH}|\bcd\b", before) or before.count("(") > before.count(")"):
-        return None
-    if re.search(rf"\b{name}=|\bunset\b|\b(?:fw|factorywager) ", load.after):
-        return None
+    if re.search(rf"{_BRANCH}|\b(?:cd|pushd|exec)\b|<<", before) or before.count("(") > before.count(")"):
+        return False
 
-    steps = [
-        strip_launchers(step.removeprefix("exec ").split()) for step in load.after.splitlines() if step[:1].strip()
-    ]
-    starts_app = any(step and (find_runtime(step[0]) or step == ["npm", "start"]) for step in steps)
-    return load if starts_app or re.search(rf"\$\{{?{name}\b", load.after) else None
+    start_of_line = before.replace("\\\n", "").rpartition("\n")[2]
+    return re.fullmatch(_SHELL_OPTIONS, start_of_line) is not None and not load.text.startswith("env")
+
+
+def _reads_current_folder(load: ShellLoad, script: str) -> bool:
+    """Whether a load's path leads here, also by way of the script's own folder, as ``$(dirname "$0")/..`` does."""
+    steps = "\n".join(re.findall(".*dirname.*", load.before))
+    if not all(f"{variable}=" in steps for variable in re.findall(r"\$\{?([A-Za-z_]\w*)\}?\"?/", load.text)):
+        return False
+
+    steps += load.text
+    levels = steps.count("dirname") + steps.count("..")
+    start = script if "dirname" in steps else os.curdir
+    return os.path.abspath(os.path.join(start, *[os.pardir] * levels)) == os.path.abspath(os.curdir)
+
+
+def _uses_value(text: str, name: str) -> bool:
+    """Whether a script leaves a variable as it is, and reads it or starts the app before its first condition."""
+    if re.search(rf"\b{name}=|\bunset\b|\b(?:fw|factorywager) ", text) or re.search(_OTHER_LOAD, text):
+        return False
+
+    text = re.split(_BRANCH, text)[0]
+    steps = [strip_launchers(line.removeprefix("exec ").split()) for line in text.splitlines() if line[:1].strip()]
+    app_steps = [step for step in steps if step and (find_runtime(step[0]) or step == ["npm", "start"])]
+    return not all(map(is_tooling, app_steps)) or re.search(rf"\$\{{?{name}\b", text) is not None
 
 
 def may_load_base_files(layout: DotenvLayout, argv: Sequence[str], loader: str) -> bool:
@@ -129,9 +158,16 @@ def _list_loads(script: Script, file: DotenvFile, name: str) -> Iterator[ShellLo
         return
     for pattern in (_SOURCING, _PIPELINE):
         for match in re.finditer(pattern, text):
-            if _is_own_file(file, match[1]) and _selects(match[1], name):
-                is_sourced = pattern == _SOURCING or match[0].startswith("eval")
-                yield ShellLoad(script.title, is_sourced, text[: match.start()], text[match.end() :])
+            if not _is_own_file(file, match[1]) or not _selects(match[1], name):
+                continue
+            command = re.sub(r"\A.*?(?=source|\.|export|env|eval)", "", match[0], count=1)
+            before = text[: match.end() - len(command)]
+            # A script that tests or saves the variable first means to keep it.
+            if re.search(_QUOTED, before) or re.search(rf'(?:-[nz] +|=)"?\$\{{?{name}\b', before):
+                continue
+
+            is_sourced = pattern == _SOURCING or command.startswith("eval")
+            yield ShellLoad(script.title, command, is_sourced, before, text[match.end() :])
 
 
 def _is_named(path: str, text: str) -> bool:
@@ -141,11 +177,16 @@ def _is_named(path: str, text: str) -> bool:
 def _is_own_file(file: DotenvFile, operand: str) -> bool:
     """Whether a command names this file, and not one such as ``db/.env``. A folder with a variable may be its own."""
     pattern = rf"""([^\s"'(<|]*/|(?<![\w.])){re.escape(os.path.basename(file.path))}(?![\w.$-])"""
-    folders = re.findall(pattern, operand)
-    own = os.path.dirname(file.path)
-    return any(
-        not folder.strip("./") or re.search("[$)]", folder) or os.path.abspath(folder) == own for folder in folders
-    )
+    return any(_may_be_folder(folder, os.path.dirname(file.path)) for folder in re.findall(pattern, operand))
+
+
+def _may_be_folder(written: str, folder: str) -> bool:
+    if not re.search("[$)]", written):
+        return not written.strip("./") or os.path.abspath(written) == folder
+    if re.fullmatch(r"\$\{?HOME\}?/", written):
+        return folder == user_home()
+    last = re.search(r"/(\w[\w.-]*)/\Z", written)
+    return last is None or last[1] == os.path.basename(folder)
 
 
 def _selects(pipeline: str, name: str) -> bool:

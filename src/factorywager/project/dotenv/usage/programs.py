@@ -10,13 +10,16 @@ from typing import Final
 from factorywager.model.paths import get_current_directory
 from factorywager.project.dotenv.syntax.loaders import NODE, PYTHON
 
-from .modes import add_lifecycle_scripts, find_scripts
+from .modes import add_lifecycle_scripts, find_scripts, read_package
 
 _LAUNCHERS: Final = (
     ("uv", "run"), ("poetry", "run"), ("pipenv", "run"), ("pdm", "run"), ("bundle", "exec"), ("pnpm", "exec"),
     ("npx",), ("bunx",), ("uvx",), ("env",), ("cross-env",),
 )  # fmt: skip
 _PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
+_SCRIPT_CALL: Final = r"(?:(?:npm|pnpm|yarn|bun) run(?:-script)?|pnpm|yarn|npm(?= (?:start|test)\Z)) (\w[\w:.-]*)"
+_PLAIN_WORDS: Final = r"[\w ./:=@,+-]+"  # what means the same in every shell
+_MAX_CALLS: Final = 5
 
 # Version control, linters, formatters and type checkers, which take nothing from a dotenv file.
 _TOOLING: Final = (
@@ -42,6 +45,41 @@ def strip_launchers(command: Sequence[str]) -> list[str]:
             break
         del words[: len(launcher) if launcher else 1]
     return [os.path.basename(words[0]).removesuffix(".exe"), *words[1:]] if words else []
+
+
+def unwrap_script(argv: Sequence[str]) -> Sequence[str]:
+    """Return ``docker compose up`` for ``npm run up``, if npm runs that one command and no other; else ``argv``."""
+    for _ in range(_MAX_CALLS):  # a script may be only a call of another
+        command = _read_plain_script(argv)
+        if not command:
+            break
+        argv = command
+    return argv
+
+
+def _read_plain_script(argv: Sequence[str]) -> list[str]:
+    if not argv or argv[0] not in _PACKAGE_MANAGERS:
+        return []
+    options = _before_separator(argv)
+    words = [word for word in options if word not in ("-s", "--silent")]
+    call = re.fullmatch(_SCRIPT_CALL, " ".join(words))
+    scripts = read_package(get_current_directory()).get("scripts")
+    if call is None or not isinstance(scripts, dict):
+        return []
+
+    name = call[1]
+    text = scripts.get(name)
+    if f"pre{name}" in scripts or f"post{name}" in scripts or not isinstance(text, str):
+        return []
+    return [*text.split(), *argv[len(options) + 1 :]] if re.fullmatch(_PLAIN_WORDS, text) else []
+
+
+def read_certain_command(argv: Sequence[str]) -> list[str]:
+    """Return the one command that ``argv`` starts, without its launchers; nothing if it sets variables of its own."""
+    words = unwrap_script(argv)
+    command = strip_launchers(words)
+    launchers = words[: len(words) - len(command)]
+    return [] if any("=" in word for word in launchers) else command
 
 
 def list_steps(argv: Sequence[str]) -> list[list[str]]:
