@@ -53,6 +53,18 @@ def test_run_refuses_such_a_url_among_the_arguments(shop: Checkout, command: str
 
 
 @pytest.mark.parametrize(
+    ("url", "command"),
+    [
+        ("https://host/${KEY}", "MAKELEVEL=1 curl https://host/"),
+        ("postgres://app:${KEY}@host/shop", "MAKELEVEL=1 PGPASSWORD=own psql postgres://app:@host/shop"),
+    ],
+)
+def test_run_only_warns_of_an_argument_that_may_work(shop: Checkout, url: str, command: str) -> None:
+    shop.add({".env": f"KEY=dev # reference\nURL={url}"}, "make")
+    shop.deliver(command, mention=None).assert_messages(_WARNING)
+
+
+@pytest.mark.parametrize(
     "command",
     [
         "KEY= DB=shop URL=db://app:@host/shop app",  # it is built again

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.dotenv.request import DeliveryRequest
 
+_EMPTY_PASSWORD: Final = r"://[^/@:]*:@"  # noqa: S105
 _ADVICE: Final = "start make or the script that reads the dotenv file with `fw run`"
 
 
@@ -33,7 +34,7 @@ def describe_incomplete_values(
         secrets: the values that `fw` has for the program.
 
     Raises:
-        ConflictError: such a URL is an argument of the command that `fw run` is to start.
+        ConflictError: a URL without its password is an argument of the command that `fw run` is to start.
     """
     base = layout.deselect_profiles()  # the files that were read
     environment = request.environment
@@ -56,7 +57,8 @@ def describe_incomplete_values(
             continue
 
         # A command may have no use for a variable, and a short text may be among its arguments by chance.
-        if is_argument and "://" in incomplete and request.is_for_run:
+        has_password = "PGPASSWORD" in secrets or "PGPASSWORD" in environment  # libpq takes it for an empty one
+        if is_argument and re.search(_EMPTY_PASSWORD, incomplete) and not has_password and request.is_for_run:
             raise ConflictError(f"the command's argument has {name} without {join_first(lost)}", hint=_ADVICE)
         yield state_fact(name, f"built without {join_first(lost)}; {_ADVICE}")
 
