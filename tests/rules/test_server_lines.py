@@ -57,6 +57,15 @@ def test_compose_does_not_start_a_servers_container_without_a_setting(tmp_path, 
     assert server.fw("run --profile production -- printenv REGION").text == "eu\n"
 
 
+def test_compose_starts_a_servers_container_whose_app_loads_the_profiles_file(tmp_path):
+    server = _clone_on_server(tmp_path, {**_COMPOSE_FILES, "package.json": '{"dependencies": {"next": "16"}}'})
+    server.fw("setup --profile production")
+    docker = server.directory / "docker"
+    docker.write_text("#!/bin/sh\n")
+    docker.chmod(0o755)
+    server.fw("run --profile production -- ./docker compose up")
+
+
 def test_a_server_is_not_told_to_link_a_secret_that_only_development_has(tmp_path):
     server = _clone_on_server(tmp_path, _FILES)
     assert "warning" not in server.fw("setup --profile production").err
@@ -89,4 +98,7 @@ def test_a_push_names_a_secret_that_a_server_would_build_from_developments_line(
     local = alice.directory / ".env.production.local"
     local.write_text(local.read_text().replace(line, ""))
     (alice.directory / ".env.production").write_text(line)
+    assert "skipped" not in alice.fw("team push --yes --profile production").err
+
+    local.write_text(local.read_text() + line.replace("live", "tunnel"))
     assert "skipped" not in alice.fw("team push --yes --profile production").err

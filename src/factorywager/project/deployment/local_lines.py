@@ -41,4 +41,7 @@ def _is_only_here(layout: DotenvLayout, file: DotenvFile, name: str) -> bool:
         return False
     others = (other for other in layout.list_loaded_files() if not other.is_local and name in other.lines)
     replacement = next(others, None)
-    return replacement is None or replacement.lines[name].text != file.lines[name].text
+    if replacement is None:
+        return True
+    # Over the profile's own line, it is a personal value, such as a tunnel's address.
+    return replacement.mode is None and replacement.lines[name].text != file.lines[name].text
