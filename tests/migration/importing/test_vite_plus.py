@@ -65,6 +65,13 @@ def test_a_reference_needs_its_own_variable_listed(shop: ImportProject, listed, 
     shop.fw("import", status=status)
 
 
+@pytest.mark.parametrize(("call", "status"), [("vp run --cache gen", 20), ("vp run gen --cache", 0)])
+def test_a_secret_stays_if_a_script_turns_the_cache_on(shop: ImportProject, call, status):
+    _write_project(shop, "")
+    write(shop, {"package.json": package("vite-plus", gen=GEN, ci=call)})
+    shop.fw("import", status=status)
+
+
 def test_check_names_a_task_that_came_after_the_import(shop: ImportProject):
     _write_project(shop, "")
     shop.fw("import")

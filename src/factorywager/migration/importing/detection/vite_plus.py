@@ -21,7 +21,8 @@ from .tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path
 
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
 _PASSED_TO_ALL: Final = ("NEXT_*", "VERCEL_*")  # docs/config/run.md of vite-plus
-_REMEDY: Final = "set `cache: false` there, or list it and `FW_*` in the task's `cache.env`"
+_CACHED_CALL: Final = r"\bvp run(?: -\S+)* --cache(?: -\S+)* (\w\S*)"
+_REMEDY: Final = "set `cache: false` or remove `--cache` there, or list it and `FW_*` in the task's `cache.env`"
 _FACT: Final = "a task that Vite+ caches ({evidence}) gets only the variables that it lists"
 _UNLISTED: Final = Caveat(f"{_FACT}; {_REMEDY}", loss=f"{_FACT}; {_REMEDY}, and import again")
 _UNLISTED_REFERENCE: Final = Caveat(f"{_FACT}; {_REMEDY}", "obstacle")
@@ -51,7 +52,7 @@ def find_vite_plus_uses(
     """
     if not any("vite-plus" in package.dependencies for package in packages):
         return
-    for task, is_cached in _list_tasks(tree, packages):
+    for task, is_cached in [*_list_tasks(tree, packages), *_list_cached_calls(packages)]:
         started = list(find_command_uses(tree, task.config, task.command, [task.folder]))
         yield from started
         if is_cached:
@@ -77,6 +78,14 @@ def _list_tasks(tree: RepositoryTree, packages: Sequence[PackageManifest]) -> It
             if by_kind.get("scripts", default) == "true":
                 members = [package for package in packages if is_within(package.folder, folder)]
                 yield from ((_Task(config, app.folder, script), True) for app in members for script in app.scripts)
+
+
+def _list_cached_calls(packages: Sequence[PackageManifest]) -> Iterator[tuple[_Task, bool]]:
+    """Like `_list_tasks`, for the scripts that another one starts with ``vp run --cache``."""
+    for package in packages:
+        names = re.findall(_CACHED_CALL, "\n".join(package.scripts))
+        for script in find_scripts(["npm", *names], package.folder):
+            yield _Task(package.path, package.folder, script), True
 
 
 def _make_task(config: str, options: Mapping[str, str]) -> _Task:
