@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Sequence
+from itertools import takewhile
 from typing import Final
 
+from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import identify_path, make_relative_path
 
 from .branches import Branch, find_blobs, list_unmerged_branches
@@ -14,8 +16,18 @@ from .git import parse_blobs, run_git
 
 _MAX_COMMITS: Final = 10_000  # that are searched, so that a large repository takes under a second
 _BLOB_IDS: Final = slice(2, 4)  # in a line of `git log --raw`: the file before and after
-_MAX_REVERTS: Final = 20  # the latest ones of a file; each takes three git calls
+_MAX_REVERTS: Final = 20  # the latest ones of a file; each takes four git calls
 _REVERTS: Final = "This reverts commit "  # as git-revert(1) writes it, in every language
+_INDEX: Final = ""  # the revision in `:PATH`
+
+
+class Revert(NamedTuple):
+    """A file before and after a commit, and before and after the commit that names it as reverted."""
+
+    before_change: bytes
+    after_change: bytes
+    before_revert: bytes
+    after_revert: bytes
 
 
 def read_unmerged_versions(top: str, paths: Sequence[str]) -> dict[bytes, Branch]:
@@ -55,26 +67,30 @@ def read_past_versions(top: str, revisions: Sequence[str], paths: Sequence[str])
     return list(_read_blobs(top, dict.fromkeys([*blobs, *latest])).values())
 
 
-def read_reverts(top: str, path: str) -> list[tuple[bytes, bytes, bytes]] | None:
-    """Return a file before and after each commit that this branch has reverted, and after the revert.
+def read_reverts(top: str, path: str) -> list[Revert] | None:
+    """Return a file's versions around each revert on this branch, the latest first. One may be uncommitted.
 
     The result is ``None`` if git cannot tell.
     """
     relative = make_relative_path(path, top).replace(os.sep, "/")
     commits = run_git(top, "rev-list", "--no-merges", f"--max-count={_MAX_COMMITS}", "HEAD")
-    log = ("--literal-pathspecs", "log", "--no-walk", "--stdin", "--no-show-signature", "-z", "--format=%H %B")
+    log = ("--literal-pathspecs", "log", "--no-walk=unsorted", "--stdin", "--no-show-signature", "-z", "--format=%H %B")
     output = run_git(top, *log, f"--grep={_REVERTS}", "--", relative, stdin=commits) if commits else None
     if output is None:
         return None
 
-    reverts = []
-    for message in os.fsdecode(output).split("\0")[:_MAX_REVERTS]:
+    revisions = [("REVERT_HEAD^", "REVERT_HEAD", "HEAD", _INDEX)]
+    for message in os.fsdecode(output).split("\0"):
         revert = message.partition(" ")[0]
-        for target in re.findall(f"{_REVERTS}([0-9a-f]+)", message)[:_MAX_REVERTS]:
-            blobs = (f"{revision}:{relative}" for revision in (f"{target}^", target, revert))
-            before, after, result = (run_git(top, "cat-file", "blob", blob) for blob in blobs)
-            if before and after and result:
-                reverts.append((before, after, result))
+        targets = re.findall(f"{_REVERTS}([0-9a-f]+)", message)
+        revisions += [(f"{target}^", target, f"{revert}^", revert) for target in targets]
+
+    reverts = []
+    for group in revisions[:_MAX_REVERTS]:
+        blobs = (run_git(top, "cat-file", "blob", f"{revision}:{relative}") or b"" for revision in group)
+        versions = list(takewhile(bool, blobs))
+        if len(versions) == len(group):
+            reverts.append(Revert(*versions))
     return reverts
 
 

@@ -9,6 +9,7 @@ from factorywager.errors import ConflictError
 from factorywager.flow import blocking
 from factorywager.model import Ref
 from factorywager.system import branch_files
+from factorywager.system.git import run_git
 from harness.runner import git
 from harness.team import SOMEBODY
 
@@ -33,6 +34,9 @@ class Repository:
     def git(self, *words):
         git(self.alice.place, *words)
         self.alice.store.close()
+
+    def find_commit(self, revision):
+        return run_git(str(self.alice.place), "rev-parse", revision).decode().strip()
 
     def commit(self):
         self.git("add -A")
@@ -123,6 +127,60 @@ def test_revert_of_a_change_from_before_a_removal_is_a_conflict(repository):
     repository.git("revert --no-edit HEAD~")
     with pytest.raises(ConflictError):
         repository.get("d")
+
+
+def test_revert_that_git_cannot_apply_is_a_conflict_before_it_is_committed(repository):
+    repository.drop_separators()
+    repository.change(d="wrong")
+    repository.change(f="new")
+    repository.git("revert --no-commit HEAD~")
+    with pytest.raises(ConflictError, match="git revert"):
+        repository.get("d")
+
+
+def test_change_whose_revert_was_reverted_is_no_conflict(repository):
+    repository.drop_separators()
+    repository.change(d="new")
+    repository.change(f="new")
+    repository.git("revert --no-edit HEAD~")
+    repository.change(b="new", f="newer")
+    repository.git("revert --no-edit HEAD~")
+    assert repository.get("d") == "new"
+
+
+def test_revert_of_another_secret_does_not_hide_the_conflict(repository):
+    repository.drop_separators()
+    repository.change(b="wrong")
+    repository.change(d="new")
+    repository.git("revert --no-edit HEAD~")
+    repository.change(h="wrong")
+    repository.git("revert --no-edit HEAD")
+    with pytest.raises(ConflictError, match="git revert"):
+        repository.get("b")
+
+
+def test_squash_that_quotes_a_revert_is_no_conflict(repository):
+    repository.drop_separators()
+    repository.git("checkout -b topic")
+    repository.change(d="new")
+    repository.git("checkout main")
+    repository.change(f="new")
+    repository.git("merge --squash topic")
+    repository.git("commit -m", f"This reverts commit {repository.find_commit('topic')}.")
+    assert repository.get("d") == "new"
+
+
+def test_change_that_a_revert_has_kept_on_purpose_is_no_conflict_after_a_merge(repository):
+    repository.drop_separators()
+    repository.git("branch topic")
+    repository.change(d="new")
+    repository.change(h="wrong")
+    repository.git("revert --no-commit HEAD")
+    repository.git("commit -m", f"This reverts commit {repository.find_commit('HEAD~')}.")
+    repository.git("checkout topic")
+    repository.change(b="new")
+    repository.git("merge main")
+    assert repository.get("d") == "new"
 
 
 def test_lines_that_a_merge_leaves_are_no_conflict_and_git_is_asked_once(repository, monkeypatch):

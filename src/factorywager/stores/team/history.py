@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from factorywager.system.files.reading import may_be_planted
@@ -14,6 +14,7 @@ from .file import TeamFileContents, decode_team_file, parse_line_names
 from .profiles import is_entry
 
 if TYPE_CHECKING:
+    from factorywager.system.branch_files import Revert
     from factorywager.system.branches import Branch
 
 _SEPARATOR: Final = re.compile(r'"|\\n')  # around a JSON string, and between a member's keys
@@ -56,18 +57,20 @@ def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
     return decode_team_file(b"\n".join(rows)) if rows else TeamFileContents((), {})
 
 
-def list_unsettled_lines(contents: TeamFileContents) -> set[str]:
-    """Return the IDs of the entries' lines beside which git has left a version that they have replaced."""
-    unsettled: set[str] = set()
+def list_unsettled_lines(contents: TeamFileContents) -> dict[str, set[str]]:
+    """Return the ID of each entry's line beside which git has left versions that it has replaced, with their IDs."""
+    unsettled: dict[str, set[str]] = {}
     for names, lines in contents.lines.items():
         versions = {line.identity: line for line in lines if not line.is_separator}
         if len(versions) > 1 and is_entry(names):
-            unsettled.update(identity for identity, line in versions.items() if versions.keys() & line.replaces)
+            for identity, line in versions.items():
+                if replaced := versions.keys() & line.replaces:
+                    unsettled[identity] = replaced
     return unsettled
 
 
-def find_reverted_lines(path: str, identities: Collection[str]) -> frozenset[str] | None:
-    """Return those of the lines that a reverted commit has added, and that its revert has left in the file.
+def find_reverted_lines(path: str, unsettled: Mapping[str, Collection[str]]) -> frozenset[str] | None:
+    """Return those of `list_unsettled_lines` that a reverted commit has added, and that its revert has left.
 
     That happens if a later commit has changed a line next to it. The result is ``None`` if git cannot tell.
     """
@@ -77,14 +80,28 @@ def find_reverted_lines(path: str, identities: Collection[str]) -> frozenset[str
     reverts = None if top is None else read_reverts(top, path)
     if reverts is None:
         return None
+    return frozenset(identity for identity, replaced in unsettled.items() if _is_reverted(identity, replaced, reverts))
 
-    reverted = set()
-    for before, after, result in reverts:
-        for identity in identities:
-            field = f'"identity":"{identity}"'.encode()
-            if field not in before and field in after and field in result:
-                reverted.add(identity)
-    return frozenset(reverted)
+
+def _is_reverted(identity: str, replaced: Collection[str], reverts: Sequence[Revert]) -> bool:
+    """The latest revert that concerns these lines decides: it may have undone an earlier one."""
+    for revert in reverts:
+        if not _has_line(revert.before_revert, identity):  # a squash that adds the line may quote any revert
+            continue
+        if all(
+            _has_line(revert.before_change, line) == _has_line(revert.after_change, line)
+            for line in (identity, *replaced)
+        ):
+            continue
+
+        was_added = not _has_line(revert.before_change, identity) and _has_line(revert.after_change, identity)
+        is_previous_back = any(_has_line(revert.after_revert, line) for line in replaced)  # unless undone by hand
+        return was_added and is_previous_back and _has_line(revert.after_revert, identity)
+    return False
+
+
+def _has_line(raw: bytes, identity: str) -> bool:
+    return f'"identity":"{identity}"'.encode() in raw
 
 
 def _find_repository(path: str) -> str | None:
