@@ -38,7 +38,6 @@ EXCEPTIONS = {
     ),
     "the caller of the library has named the service or the variable": (
         "api/hybrid.py",
-        "api/project.py",
         "contrib/django.py",
     ),
     "the entry is no variable: it is internal, a tool's login, another program's, or given as a reference": (

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING
 
+from factorywager.cli.secrets.hints import get_hint_builder
 from factorywager.cli.secrets.moving import (
     EntryLocation,
     copy_leak_records,
@@ -26,7 +27,7 @@ from factorywager.migration.importing.targets import find_existing_target
 from factorywager.model import Ref
 from factorywager.model.paths import format_path
 from factorywager.model.reference import format_reference, parse
-from factorywager.model.shell import chain_commands, join_arguments, quote_argument
+from factorywager.model.shell import chain_commands, quote_argument
 from factorywager.project.dotenv.editing.linking import plan_edit
 from factorywager.project.dotenv.editing.rewriting import replace_lines
 from factorywager.project.dotenv.layout import DotenvLayout
@@ -88,7 +89,7 @@ def _refile(session: Session, target: ImportTarget, misfiled: MisfiledFile, prof
         edit = plan_edit(misfiled.file, lambda raw: replace_lines(raw, comments))
         if edit is not None:
             edit.write(dry_run=session.dry_run)
-    return list(_describe_move(target, misfiled, profile, shared))
+    return list(_describe_move(session, target, misfiled, profile, shared))
 
 
 def _find_entry(target: ImportTarget, misfiled: MisfiledFile, name: str) -> Ref:
@@ -116,9 +117,10 @@ def _move_entries(
                 continue
             if not session.run(operations.exists(old.ref)):
                 if name in shared and not is_in_profile:
+                    pull = get_hint_builder(session).format_store_command("team pull", name)
                     raise ConflictError(
                         f"only the team file has {name}; nothing was changed",
-                        hint=f"run `fw team pull {name}`, and then this command again",
+                        hint=f"run `{pull}`, and then this command again",
                     )
                 continue
 
@@ -157,24 +159,27 @@ def _draft_comments(misfiled: MisfiledFile, service: str) -> dict[str, str]:
     return comments
 
 
-def _describe_move(target: ImportTarget, misfiled: MisfiledFile, profile: str, shared: Sequence[str]) -> Iterator[str]:
-    option = f"--profile {quote_argument(profile)}"
+def _describe_move(
+    session: Session, target: ImportTarget, misfiled: MisfiledFile, profile: str, shared: Sequence[str]
+) -> Iterator[str]:
+    format_command = get_hint_builder(session).format_store_command
+    store = format_command("set", "NAME", "--profile", profile)
     path = format_path(misfiled.file.path)
     yield f"Moved {join_names(misfiled.names)} of {path} to the profile {profile}. Commit factorywager.toml."
     if common := [name for name in misfiled.names if name not in misfiled.exclusive]:
         yield f"Development has the same value for {join_names(common)}."
     if not shared:
-        yield f"If you have shared or synced a value, replace it, and store the new one: fw set NAME {option}"
+        yield f"If you have shared or synced a value, replace it, and store the new one: {store}"
         return
 
     folder = format_path(target.folder)
     directory = "" if folder == "." else quote_argument(folder)
-    steps = [("Replace each value at its provider, then store it", f"fw set NAME {option}")]
+    steps = [("Replace each value at its provider, then store it", store)]
     if withdrawn := [name for name in shared if name in misfiled.exclusive]:
         steps.append(
-            ("Remove the old one from the team file", f"fw team push {join_arguments(withdrawn)} --prune --force")
+            ("Remove the old one from the team file", format_command("team push", *withdrawn, "--prune", "--force"))
         )
-    steps.append(("Share the new one with the profile", f"fw team push {join_arguments(shared)} {option}"))
+    steps.append(("Share the new one with the profile", format_command("team push", *shared, "--profile", profile)))
     yield f"Every team member could read {join_names(shared)}, and git's history keeps that value."
     for label, command in steps:
         yield f"  {label}: {chain_commands(command, directory=directory)}"
