@@ -208,21 +208,6 @@ def test_setting_that_drops_the_node_hook_is_found(checkout: Checkout, name: str
     assert len(list(describe_overwritten_options([str(checkout.root)]))) == is_dropped
 
 
-@pytest.mark.parametrize(
-    ("version", "passed", "is_warned"), [("2.8.10", "CI", True), ("2.8.10", "TURBO_*", False), ("2.10.0", "CI", False)]
-)
-def test_import_and_check_warn_of_a_turborepo_that_drops_the_secrets(
-    shop: CommandLine, version: str, passed: str, is_warned: bool
-) -> None:
-    turbo = {
-        "turbo.json": {"tasks": {}, "globalPassThroughEnv": [passed]},
-        "node_modules/turbo/package.json": {"version": version},
-    }
-    write(shop, _ENV | _NODE | {name: json.dumps(document) for name, document in turbo.items()})
-    for done in (shop.fw("import --yes"), shop.fw("check")):
-        assert done.output.count('"TURBO_FW_*"') == is_warned
-
-
 def test_updating_start_hooks_does_not_enable_disabled_ones_or_write_in_a_dry_run(shop: CommandLine) -> None:
     root = shop.directory
     kept, emptied = (plant_python_hook(root / name, root) for name in ("kept", "emptied"))

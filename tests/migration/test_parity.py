@@ -62,8 +62,8 @@ def test_import_stores_env_production_in_the_production_profile_in_either_order(
     (command.directory / ".env").write_text(_KEY)
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
-    refused = command.fw("migrate --replace --declare", *files, status=12)
-    assert refused.err.endswith("hint: migrate the files one at a time\n")
+    refused = command.fw("migrate --replace --declare", *files, status=2)
+    assert "run `fw import .env.production`" in refused.err
     for file in files:
         command.fw("import", file)
     assert command.fw("run -- printenv API_KEY").out == b"kjhsdf87sdfkjh234\n"
@@ -77,7 +77,7 @@ def test_migrate_rejects_the_file_of_an_undeclared_profile(command: CommandLine)
     (command.directory / ".env.production").write_text("API_KEY=made-up-production-1\n")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
     refused = command.fw("migrate --replace --declare .env.production", status=2)
-    assert "[profiles]" in refused.err
+    assert "[profiles.NEW]" in refused.err
 
 
 def test_migrate_keeps_a_deployments_file_out_of_the_default_profile(command: CommandLine) -> None:

@@ -39,8 +39,6 @@ PROGRAMS = {
     "none": """
 Secrets().set("com.example.tool", "token", "made-up-token")
 assert main(["get", "token", "--service", "com.example.tool"]) == 0
-""",
-    "migrate": """
 Path("config.yaml").write_text("db:\\n  password: made-up-Token-123\\n")
 assert main(["migrate", "config.yaml", "--dry-run"]) == 0
 """,

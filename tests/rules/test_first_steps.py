@@ -130,7 +130,7 @@ def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
     assert done.text.split() == [TOKEN, "3000"]
     assert "gets the settings of .env, and may inherit its secrets; get it from" in done.err
     bob.shell("mv ../.env.production .")
-    answer(bob, list_commands(bob.fw(start).err)[0], "Value for API_TOKEN", OTHER)
+    answer(bob, list_commands(bob.fw(start, status=3).err)[0], "Value for API_TOKEN", OTHER)
     assert bob.fw(start).text.split() == [OTHER, "80"]
 
 

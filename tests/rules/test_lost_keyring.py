@@ -175,5 +175,5 @@ def test_a_sole_member_without_a_backup_starts_a_new_team(ada, keyring):
     assert [name in start.err for name in DEVELOPMENT] == [True, True], start.err
     ada.shell("git rm -q factorywager.team; git commit -qm Delete; fw team init ada --force")
     enter_values(ada, ada.fw(f"run {PRINT}", status=3).err, DEVELOPMENT)
-    enter_values(ada, ada.fw(f"run --profile production {PRINT}").err, PRODUCTION)
+    enter_values(ada, ada.fw(f"run --profile production {PRINT}", status=3).err, PRODUCTION)
     assert_right_and_quiet(ada)

@@ -249,8 +249,8 @@ def test_parts_of_a_value_are_classified_as_own_inherited_or_unset(shop):
         '[secrets]\nCHANGED = { default = "b" }\nADDED = { secret = false, default = "b" }\n'
     )
     local = read_values(["X"])["X"]
-    assert set(local.inherited) == {"DEV", "SAME", "LOCAL", "OFF"}
-    assert set(local.unset) == {"SAMPLE", "NONE", "NOWHERE"}
+    assert set(local.inherited) == {"SAME", "LOCAL", "OFF"}
+    assert set(local.unset) == {"DEV", "SAMPLE", "NONE", "NOWHERE"}
     assert set(local.secrets) == set(local.places) == {"OWN", "DEV", "SAMPLE", "OFF"}
     assert local.own_secrets == ["OWN"]
 

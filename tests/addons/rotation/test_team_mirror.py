@@ -186,7 +186,8 @@ def test_rotate_undo_picks_the_latest_rotation_across_the_vault_and_the_team_sto
 def test_undo_does_not_skip_another_profiles_later_rotation(load):
     alice = load(rotate_both).alice
     assert alice.answer("rotate --undo").status == CONFLICT
-    assert PRODUCTION in alice.fw("rotate --undo").err
+    assert f"fw rotate API_KEY --undo {PRODUCTION}" in alice.fw("rotate --undo", status=CONFLICT).err
+    alice.fw("rotate API_KEY --undo")
     assert alice.read_own("") == DEVELOPMENT
     assert alice.read() != LIVE
 

@@ -75,7 +75,7 @@ def test_protect_with_profile_option_protects_only_that_profile_and_lists_unprot
 
 @pytest.mark.smoke
 def test_protect_lists_unprotected_copies_in_the_team_file_a_dotenv_file_and_the_environment(shop: CommandLine) -> None:
-    for line in ("team init alice", "allow", "sync apply"):
+    for line in ("team init alice", "allow", "team push AUTH_SECRET"):
         shop.fw(line)
     (shop.directory / ".env.test").write_text("AUTH_SECRET=madeUpForTests5h4j3k2l\n")
     said = shop.fw("protect AUTH_SECRET", env={"AUTH_SECRET": "madeUpByTheCaller3k2l1"}).err

@@ -261,7 +261,7 @@ def test_fw_run_switches_to_a_reference_variable_if_env_test_later_sets_the_same
 def test_fw_run_withholds_a_secret_in_test_mode_if_django_env_test_later_sets_it(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"STRIPE_KEY={SECRET}\n"})
     write(command, {".env.test": "STRIPE_KEY=test\n"})
-    assert "also set in .env.test" in command.fw("run -- true").err
+    assert command.fw("run -- true").err == ""
     assert run_env(command) == {"STRIPE_KEY": SECRET}
     assert "STRIPE_KEY" not in run_env(command, env={"APP_ENV": "test"})
 

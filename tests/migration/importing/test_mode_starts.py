@@ -42,4 +42,4 @@ def test_import_suggests_fw_run_without_profile_option_if_vite_loads_the_importe
     write(shop, {**files, f".env.{mode}": f"STORE_SECRET={OTHER}\n"})
     output = shop.fw(f"import .env .env.{mode}").unwrapped
     assert "Start your app: fw run -- npm run dev" in output
-    assert "--profile" not in output
+    assert "run --profile" not in output

@@ -31,10 +31,11 @@ def export(command: CommandLine, *words: str) -> dict[str, str]:
 
 def test_export_has_the_settings_of_the_selected_profile(shop: CommandLine) -> None:
     base = {"PORT": "3000", "SITE": "http://localhost", "LEVEL": "info"}
-    production = {**base, "SITE": "https://shop.example", "REGION": "eu"}
+    production = {"SITE": "https://shop.example", "REGION": "eu"}
     assert export(shop) == base
     assert export(shop, "--secrets") == {**base, "API_KEY": SECRET}
     assert export(shop, "--secrets", "--profile", "production") == {**production, "API_KEY": OTHER}
+    assert export(shop, "--profile", "default,production") == base | production
     assert export(shop, "--only", "PORT") == {"PORT": "3000"}
     assert "PORT" not in export(shop, "--except", "PORT")
 

@@ -69,7 +69,7 @@ def test_the_app_gets_the_values_of_the_profile(command: CommandLine, loader: st
     assert run_probe(command, loader) == (production, "")
     assert run_probe(command, loader, "env", "TASK=pytest") == (production, "")
     assert run_probe(command, loader, *NESTED_RUN) == (production, "")
-    assert command.fw("export --secrets --format json --profile production").json() == production
+    assert command.fw("export --secrets --format json --profile default,production").json() == production
 
 
 @pytest.mark.parametrize("loader", PREFER_FILE)

@@ -29,6 +29,7 @@ PASSWORD = "dev3Hd8Wn5Zc1Ty"
 URL = "postgres://app:{}@db/x"
 ENV = f"PORT=3000\nAPI_KEY={DEVELOPMENT}\nDB_PASSWORD={PASSWORD}\nDB_URL={URL.format('${DB_PASSWORD}')}\n"
 EXPORT = "export --secrets"
+INHERITING = "--profile default,production"
 RETIRED = "which the team has renamed or deleted"
 
 
@@ -132,7 +133,7 @@ def test_setup_with_a_profile_creates_the_base_dotenv_and_keeps_committed_files_
     committed = read_files(team)
     team.carol.fw(f"setup {PRODUCTION}")
     assert committed.items() < read_files(team).items()
-    assert read_values(team.carol, PRODUCTION)["DB_URL"] == URL.format(PASSWORD)
+    assert read_values(team.carol, PRODUCTION) == {"API_KEY": LIVE, "PORT": "80"}
 
 
 def test_import_redeclares_a_renamed_variable_only_if_it_is_selected(team):
@@ -284,7 +285,7 @@ def test_setup_without_a_team_keeps_example_values_from_hiding_a_profiles_inheri
     (team.directory / ".env").unlink()
     (team.directory / ".env.example").write_text(ENV.replace(DEVELOPMENT, "").replace(PASSWORD, "changeme"))
     team.alice.fw(f"setup {PRODUCTION}")
-    assert read_values(team.alice, PRODUCTION)["DB_PASSWORD"] == PASSWORD
+    assert read_values(team.alice, INHERITING)["DB_PASSWORD"] == PASSWORD
 
 
 def test_a_new_file_of_a_profile_has_no_line_for_an_inherited_value(team):
@@ -334,7 +335,7 @@ def test_delete_removes_one_profiles_team_value_and_undeclares_the_variable_afte
     member = getattr(team, name)
     assert member.answer("delete API_KEY", "n").status
     assert member.answer(f"delete API_KEY {PRODUCTION}", "y").status == 0
-    assert read_values(member, PRODUCTION)["API_KEY"] == DEVELOPMENT
+    assert read_values(member, INHERITING)["API_KEY"] == DEVELOPMENT
     assert member.answer("delete API_KEY", "y").status == 0
     assert "API_KEY" not in team.manifest.read_text() + str(read_files(team))
     member.fw("get API_KEY --store team", status=3)

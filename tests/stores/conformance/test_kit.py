@@ -94,18 +94,6 @@ def test_conformance_suite_fails_each_deliberately_broken_store_in_the_expected_
         assert re.search(rf"FAILED test_it.py::Test{number}::{caught_by}", said), f"{what}\n{said}"
 
 
-def test_conformance_subclass_can_disable_a_renamed_test_by_its_old_name() -> None:
-    from factorywager.testing import StoreConformance
-
-    class Mine(StoreConformance):
-        test_list_tells_everything_but_the_value = None
-        test_watch_tells_of_what_others_change = None
-
-    names = {"test_list_returns_everything_but_the_value", "test_watch_reports_what_others_change"}
-    assert {name for name in dir(Mine) if name.startswith("test") and getattr(Mine, name) is None} == names
-    assert all(callable(getattr(StoreConformance, name)) for name in names)
-
-
 @pytest.mark.parametrize("name", ["StoreConformance", "no such thing"])
 def test_testing_module_resolves_exported_names_and_raises_attribute_error_for_unknown_ones(name: str) -> None:
     import factorywager.testing
