@@ -13,6 +13,7 @@ import pytest
 from factorywager.addons.backup import file, indexes
 from factorywager.blocking import Secrets
 from factorywager.errors import StorageFullError
+from factorywager.flow.blocking import run
 from factorywager.model.standard_names import SERVICE
 from factorywager.records import deletions
 from harness.backups import KEY, PUBLIC
@@ -517,8 +518,9 @@ def test_hint_leads_to_a_restore_of_a_sealed_vault_after_a_reset(daemon, vault):
         lambda secrets: secrets.delete(SERVICE, _NAMES[0]),
         lambda secrets: secrets.set(SERVICE, _NAMES[0], ""),
         lambda secrets: secrets.set_many(SERVICE, {_NAMES[0]: ""}),
+        lambda secrets: run(secrets._operations.delete_many(SERVICE, _NAMES[:1])),
     ],
-    ids=["delete", "empty value", "set_many"],
+    ids=["delete", "empty value", "set_many", "delete_many"],
 )
 def test_no_extra_backup_stays_after_the_library_has_deleted_a_secret(reset_store, nightly, delete):
     store("old")
