@@ -2,7 +2,7 @@
 
 `team_scenarios/promises.py` lists them.
 `team_scenarios/__main__.py` runs chosen scenarios, and counts the situations that they reach.
-CI runs only the shortest scenarios, so the guard behind each promise needs a test of its own too.
+Only `.ci/full` runs these scenarios, so the guard behind each promise needs a test of its own too.
 """
 
 from __future__ import annotations
@@ -49,7 +49,6 @@ def check_scenario(folder, variant, seed, tour=None):
     return week
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("tour", "seed", "situation"),
     [("revert", 1, "revert of an earlier change"), ("pick", 2, "cherry-pick"), ("stale", 3, "stale change")],
