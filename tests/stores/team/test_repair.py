@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 
 import pytest
@@ -72,14 +73,60 @@ def test_repair_reports_a_damaged_uncommitted_secret_as_lost(alice, committed, c
     alice.set(NEW, "made-up-again")
 
 
-@pytest.mark.parametrize("change", [cut, forge, erase])
+def cut_after_name(row: bytes) -> bytes:
+    return row[: row.index(b'"by"')] + b"\n"
+
+
+def cut_start(row: bytes) -> bytes:
+    return row[5:]
+
+
+def damage_separator(raw: bytes, name: str, change: Callable[[bytes], bytes]) -> bytes:
+    row = next(row for row in raw.splitlines(keepends=True) if f'"{name}"'.encode() in row)
+    return raw.replace(row, change(row))
+
+
+@pytest.mark.parametrize("change", [cut, cut_after_name, forge, erase])
 @pytest.mark.parametrize("name", ["old", "changed"])
 def test_repair_restores_a_damaged_separator_and_keeps_the_secret(alice, committed, name, change) -> None:
     intact = alice.commit()
-    row = next(row for row in intact[MAIN_FILE].splitlines(keepends=True) if f'"{name}"'.encode() in row)
-    alice.check_out({MAIN_FILE: intact[MAIN_FILE].replace(row, change(row))})
+    alice.check_out({MAIN_FILE: damage_separator(intact[MAIN_FILE], name, change)})
     assert repair(alice, committed) == []
     assert alice.commit() == intact
+
+
+def test_repair_does_not_report_an_uncommitted_separator_as_lost(alice, committed) -> None:
+    alice.check_out({MAIN_FILE: damage_separator(alice.commit()[MAIN_FILE], "new", cut_start)})
+    assert repair(alice, committed) == []
+
+
+@pytest.mark.parametrize("change", [cut_after_name, cut_start, forge])
+def test_restored_separator_does_not_hide_a_lost_line(alice, committed, change) -> None:
+    alice.check_out({MAIN_FILE: damage_separator(damage(alice.commit()[MAIN_FILE], "new", erase), "old", change)})
+    assert repair(alice, committed) == ["line 9"]
+
+
+def test_repair_adds_no_separators_to_a_line_that_an_earlier_release_has_replaced(alice, committed) -> None:
+    rows = alice.commit()[MAIN_FILE].splitlines(keepends=True)
+    files = {MAIN_FILE: b"".join(row for row in rows if not (is_separator(row) and b'"changed"' in row))}
+    alice.check_out(files)
+    assert repair(alice, committed) == []
+    assert alice.commit() == files
+
+
+def test_secret_stays_readable_beside_an_altered_separator(alice, committed) -> None:
+    alice.check_out({MAIN_FILE: damage_separator(alice.commit()[MAIN_FILE], "old", forge)})
+    assert alice.get(OLD) == VALUES[OLD]
+
+
+@pytest.mark.parametrize("field", ["identity", "replaces"])
+def test_altered_separator_cannot_delete_a_secret(alice, committed, field) -> None:
+    raw = alice.commit()[MAIN_FILE]
+    first, line, _ = (json.loads(row) for row in raw.splitlines() if b'"old"' in row)
+    altered = first | {field: line["identity"] if field == "identity" else [line["identity"]]}
+    alice.check_out({MAIN_FILE: damage_separator(raw, "old", lambda _: json.dumps(altered).encode() + b"\n")})
+    with pytest.raises(CorruptError):
+        alice.get(OLD)
 
 
 @pytest.mark.parametrize("has_commit", [False, True])

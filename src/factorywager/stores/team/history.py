@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.system.files.reading import may_be_planted
 from factorywager.system.repositories import find_worktree_root
 
-from .file import TeamFileContents, decode_team_file, parse_line_names
+from .file import TeamFileContents, decode_team_file, has_line, parse_line_names
 from .profiles import is_entry
 
 if TYPE_CHECKING:
@@ -86,22 +86,18 @@ def find_reverted_lines(path: str, unsettled: Mapping[str, Collection[str]]) -> 
 def _is_reverted(identity: str, replaced: Collection[str], reverts: Sequence[Revert]) -> bool:
     """The latest revert that concerns these lines decides: it may have undone an earlier one."""
     for revert in reverts:
-        if not _has_line(revert.before_revert, identity):  # a squash that adds the line may quote any revert
+        if not has_line(revert.before_revert, identity):  # a squash that adds the line may quote any revert
             continue
         if all(
-            _has_line(revert.before_change, line) == _has_line(revert.after_change, line)
+            has_line(revert.before_change, line) == has_line(revert.after_change, line)
             for line in (identity, *replaced)
         ):
             continue
 
-        was_added = not _has_line(revert.before_change, identity) and _has_line(revert.after_change, identity)
-        is_previous_back = any(_has_line(revert.after_revert, line) for line in replaced)  # unless undone by hand
-        return was_added and is_previous_back and _has_line(revert.after_revert, identity)
+        was_added = not has_line(revert.before_change, identity) and has_line(revert.after_change, identity)
+        is_previous_back = any(has_line(revert.after_revert, line) for line in replaced)  # unless undone by hand
+        return was_added and is_previous_back and has_line(revert.after_revert, identity)
     return False
-
-
-def _has_line(raw: bytes, identity: str) -> bool:
-    return f'"identity":"{identity}"'.encode() in raw
 
 
 def _find_repository(path: str) -> str | None:

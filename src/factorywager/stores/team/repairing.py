@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from .file import LineNames, TeamFileContents, TeamLine, is_separator_row, is_successor, parse_line_names
+from .file import LineNames, TeamFileContents, TeamLine, has_line, is_separator_row, is_successor, parse_line_names
 from .profiles import is_entry
 from .unlocked_file import UnlockedTeamFile
 
@@ -35,14 +35,19 @@ def restore_lines(opened: UnlockedTeamFile, committed: TeamFileContents) -> tupl
     for names in outdated:
         del repaired[names]
     restored_separators = _add_separators(opened, committed, repaired)
-    lost = without_lines | outdated | (doubtful - restored - {*restored_separators})
+    lost = without_lines | outdated | (doubtful - restored - {line.names for line in restored_separators})
 
     # Each line that came back although no damaged line has its name accounts for one row whose name is unreadable.
     nameless_rows = [f"line {number}" for number, names in names_by_row.items() if names is None]
-    named = {*damaged_names, *map(parse_line_names, opened.contents.damaged.values())}
-    explained = [*(restored - damaged_names), *(names for names in restored_separators if names not in named)]
+    explained = [*(restored - damaged_names), *(line for line in restored_separators if _is_erased(opened, line))]
     lost_rows = nameless_rows[len(explained) :]
     return TeamFileContents(contents.envelopes, repaired), [*map("/".join, lost), *lost_rows]
+
+
+def _is_erased(opened: UnlockedTeamFile, separator: TeamLine) -> bool:
+    """Whether no row can be recognized as this separator, by its ID or by its names."""
+    has_named_row = separator.names in map(parse_line_names, opened.contents.damaged.values())
+    return not has_named_row and not has_line(opened.raw, separator.identity)
 
 
 def _omit_separators(contents: TeamFileContents) -> TeamFileContents:
@@ -54,8 +59,8 @@ def _omit_separators(contents: TeamFileContents) -> TeamFileContents:
 
 def _add_separators(
     opened: UnlockedTeamFile, committed: TeamFileContents, repaired: dict[LineNames, Sequence[TeamLine]]
-) -> list[LineNames]:
-    """Put the repaired lines between their separators, and return the names of each that is from the commit."""
+) -> list[TeamLine]:
+    """Put the repaired lines between their separators, and return those that are from the commit."""
     restored = []
     for names, lines in repaired.items():
         present = [line for line in opened.contents.lines.get(names, ()) if opened.is_intact([line])]
@@ -72,7 +77,7 @@ def _add_separators(
         }
         ordered = list(separators.values())
         repaired[names] = (*ordered[:1], *lines, *ordered[1:])
-        restored += [names for line in ordered if line not in present]
+        restored += [line for line in ordered if line not in present]
     return restored
 
 
