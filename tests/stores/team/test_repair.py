@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
+from factorywager.blocking import Secrets
 from factorywager.errors import AccessDeniedError, CorruptError, UnavailableError
 from factorywager.model import Ref
 from factorywager.stores.team.profiles import OutsiderError
@@ -127,6 +128,7 @@ def test_altered_separator_cannot_delete_a_secret(alice, committed, field) -> No
     alice.check_out({MAIN_FILE: damage_separator(raw, "old", lambda _: json.dumps(altered).encode() + b"\n")})
     with pytest.raises(CorruptError):
         alice.get(OLD)
+    assert OLD.name in [info.name for info in Secrets(alice.store).list(OLD.service)]
 
 
 @pytest.mark.parametrize("has_commit", [False, True])
