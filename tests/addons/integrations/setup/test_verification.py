@@ -40,7 +40,7 @@ TOOLS: dict[str, tuple[str | None, str, list[str], str]] = {
         "aws/credentials",
         "[a b]\naws_access_key_id = A\naws_secret_access_key = made-up\n",
         ["a b"],
-        "factorywager helper aws a b",
+        "factorywager helper aws 'a b'",
     ),
     "kubectl": (
         "kubeconfig",
@@ -65,7 +65,7 @@ TOOLS: dict[str, tuple[str | None, str, list[str], str]] = {
     "pip": ("pip.conf", "[global]\nindex-url = https://bob:made-up@a.example/\n", [], "keyring get a.example bob"),
     "uv": ("uv.toml", '[[index]]\nurl = "https://bob:made-up@a.example/"\n', [], "keyring get a.example bob"),
     "ansible": (None, "ansible:dev", ["dev"], "factorywager-client --vault-id dev"),
-    "ssh": (None, "ssh-key:/keys/a", ["/keys/a"], "factorywager-askpass Enter passphrase for /keys/a"),
+    "ssh": (None, "ssh-key:/keys/a", ["/keys/a"], "factorywager-askpass 'Enter passphrase for /keys/a'"),
     "google": (None, "google:default", [], "factorywager helper google default"),
     "bazel": (None, "bazel:https://a.example", ["a.example"], "factorywager-bazel get"),
 }
@@ -190,7 +190,7 @@ def test_verification_falls_back_to_the_helper_for_an_older_aws_cli(place: Place
     (place.helpers.path / "aws").write_text("#!/bin/sh\necho 'aws: error: Invalid choice' >&2; exit 2\n")
     (place.helpers.path / "aws").chmod(0o755)
     words = _with_login(place, "aws")
-    assert "`factorywager helper aws a b` gets aws:a b from the store" in place.fw("integrate", *words).output
+    assert "`factorywager helper aws 'a b'` gets aws:a b from the store" in place.fw("integrate", *words).output
 
 
 # --- what is left behind ------------------------------------------------------------------------

@@ -19,6 +19,7 @@ from factorywager.flow import Deadline, Flow
 from factorywager.model import Ref
 from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.model.settings import INTERACTIVE, REASON, STORE
+from factorywager.model.shell import join_arguments
 from factorywager.operations import Operations
 from factorywager.system.processes import Command, ProcessResult, RunProcess, find_program
 
@@ -152,7 +153,7 @@ def describe_login(login: ToolLogin) -> str:
 
 
 def _describe_call(call: LoginCall) -> str:
-    return call.name or " ".join([os.path.basename(call.argv[0]), *call.argv[1:]])
+    return call.name or join_arguments([os.path.basename(call.argv[0]), *call.argv[1:]])
 
 
 def _shows_login(done: ProcessResult, call: LoginCall) -> bool:
