@@ -1,6 +1,7 @@
 """What a backup or a value has seen decides which is the newest, even if a clock was wrong."""
 
 import os
+import shutil
 import time
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
@@ -60,30 +61,63 @@ def list_folder():
     return {str(path) for path in Path("b").iterdir()}
 
 
-@pytest.mark.parametrize(
-    ("first", "last"), [(0, 0), (365, 0), (0, -365), (-1, -2), (1, 2)], ids=lambda days: f"{days:+}d"
-)
-def test_restore_of_a_folder_uses_the_backup_that_was_made_last(first, last):
-    back_up("first", days=first)
-    back_up("last", days=last)
+def copy_backups(folder):
+    os.mkdir(folder)
+    for path in Path("b").glob("*.age"):
+        shutil.copy(path, folder)
+
+
+@pytest.mark.parametrize("days", [(0, 0), (365, 0), (0, -2000), (-1, -2), (1, 2), (0, 365, 0)], ids=str)
+def test_restore_of_a_copied_folder_uses_the_backup_that_was_made_last(days):
+    for number, shift in enumerate(days[:-1]):
+        back_up(f"earlier-{number}", days=shift)
+    back_up("last", days=days[-1])
+    copy_backups("copy")
     move_to_a_new_computer()
 
-    fw("store restore b --key key")
+    fw("store restore copy --key key")
     assert fw("get token").text == "last\n"
 
 
 @pytest.mark.parametrize("days", [(365, 0), (0, 365)])
-def test_restore_stops_at_a_date_in_the_future_if_the_folder_has_no_order(days):
-    back_up("first", days=days[0])
-    back_up("last", days=days[1])
-    for order in Path("b").glob(".*"):  # 1.8.5 writes none
-        order.unlink()
+def test_restore_stops_at_a_date_in_the_future_that_a_clock_has_given(days):
+    with patch.object(local_backups, "find_next_name", return_value=None):  # as in 1.8.5
+        back_up("first", days=days[0])
+        back_up("last", days=days[1])
     move_to_a_new_computer()
 
     hint = fw("store restore b --key key", status=2).err.partition("hint:")[2]
     for path in hint.split()[-2:]:
         fw("store restore", path, "--key", "key")
     assert fw("get token").text == "last\n"
+
+
+def test_backups_in_two_copies_of_a_folder_do_not_share_an_index():
+    back_up("first", days=365)
+    copy_backups("copy")
+    second = back_up("second")
+    in_copy = fw(f"store backup copy --to {PUBLIC} --json").json()["file"]
+    assert Path(in_copy).name > Path(second).name
+
+
+@pytest.mark.parametrize("date", ["9999-12-31-235959-999", "2999-13-45-000000-000"])
+def test_name_without_a_next_date_does_not_stop_a_backup(date):
+    first = back_up("first")
+    shutil.copy(first, f"{first[: -len(f'{date}.age')]}{date}.age")
+    assert back_up("second") > first
+
+
+def test_restore_tells_a_lost_installation_from_this_one_and_takes_both_in_turn():
+    lost = back_up("first")
+    move_to_a_new_computer()
+    fw("set other", stdin="second")
+    own = fw(f"store backup b/ --to {PUBLIC} --json").json()["file"]
+
+    hint = " ".join(fw("store restore b --key key", status=2).err.split())
+    assert f"{own} (from this installation), {lost} (from an earlier installation" in hint
+    for path in (own, lost):
+        fw("store restore", path, "--key", "key")
+    assert [fw("get", name).text for name in ("token", "other")] == ["first\n", "second\n"]
 
 
 @pytest.mark.parametrize("days", [365, -365])

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -17,7 +18,7 @@ from factorywager.model.home import default_vault_directory, records_directory
 from factorywager.records.deletions import RECORDS_DIRECTORY
 from factorywager.system.files.private import create_private, make_private_directory, read_private, try_remove
 
-from .order import format_date
+from .order import find_next_name, format_date
 
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16
@@ -59,9 +60,14 @@ def _ensure_file(name: str, content: bytes) -> str:
 _UNSAFE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9]+")
 
 
-def new_name(store: str) -> str:
-    """The name of a backup that is made now: ``laptop-vault-5d2c-2026-11-02-093000-125.age``, in UTC."""
-    return f"{_build_name_prefix(store)}{format_date(datetime.now(UTC))}.age"
+def new_name(store: str, earlier: Iterable[str]) -> str:
+    """The name of a backup that is made now: ``laptop-vault-5d2c-2026-11-02-093000-125.age``, in UTC.
+
+    Args:
+        earlier: from `list_own`. The name sorts after these, even if a clock is or was wrong.
+    """
+    by_clock = f"{_build_name_prefix(store)}{format_date(datetime.now(UTC))}.age"
+    return max([by_clock, *filter(None, map(find_next_name, earlier))])
 
 
 def remove_unfinished(folder: str, store: str) -> None:
@@ -75,12 +81,18 @@ def remove_unfinished(folder: str, store: str) -> None:
 
 
 def list_own(folder: str, store: str) -> list[str]:
-    """The names of this computer's backups of a store."""
+    """The names of this computer's backups of a store, the latest first."""
     ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
     try:
-        return [name for name in os.listdir(folder) if ours.fullmatch(name)]
+        return sorted(filter(ours.fullmatch, os.listdir(folder)), reverse=True)
     except OSError:  # a folder may take files without showing them
         return []
+
+
+def is_own(name: str) -> bool:
+    """Whether this installation has made a backup, of any store."""
+    computer, home_hash = _describe_installation()
+    return re.fullmatch(rf"{computer}-.+-{home_hash}-\d{{4}}-\d\d-\d\d-\d{{6}}-\d{{3}}\.age", name) is not None
 
 
 def record_spared(store: str, folder: str, name: str | None) -> None:
@@ -106,7 +118,13 @@ def find_spared(store: str) -> str | None:
 
 
 def _build_name_prefix(store: str) -> str:
-    """The common beginning of a store's backups: the computer, the store, and a digest of the user's directory.
+    """The common beginning of a store's backups."""
+    computer, home_hash = _describe_installation()
+    return f"{computer}-{_UNSAFE_CHARACTERS.sub('-', store)}-{home_hash}-"
+
+
+def _describe_installation() -> tuple[str, str]:
+    """The computer's name, and a digest of the user's directory.
 
     Two computers of one name may save into one folder, so the digest includes the home's `read_identity`.
     """
@@ -114,4 +132,4 @@ def _build_name_prefix(store: str) -> str:
 
     computer = _UNSAFE_CHARACTERS.sub("-", node()).strip("-") or "computer"
     home_hash = crc32(os.fsencode(default_vault_directory()) + read_identity()) & 0xFFFF
-    return f"{computer}-{_UNSAFE_CHARACTERS.sub('-', store)}-{home_hash:04x}-"
+    return computer, f"{home_hash:04x}"

@@ -1,46 +1,25 @@
 """The order in which the backups in a folder were made.
 
-Their names have a date, because copying changes a file's own. If a wrong clock has put the names out of order, the next
-backup lists them in a hidden file beside them, where a restore on another computer finds it too.
+Their names show it, because those survive any copying: a new name sorts after the others, whatever the clock says.
+Version 1.x took the clock's date, so a name in the future may belong to any of its backups.
 """
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
-from datetime import datetime
-from typing import Final, NamedTuple
+from datetime import UTC, datetime, timedelta
+from typing import Final
 
-from factorywager.errors import StoreError
 from factorywager.model.clock import find_latest_plausible_date
-from factorywager.system.files.private import try_remove
-from factorywager.system.files.writing import write_atomically
 
 _DATED_NAME: Final = re.compile(r"(?P<origin>.+)-(?P<date>\d{4}-\d\d-\d\d-\d{6}-\d{3})\.age")
-
-
-class BackupOrder(NamedTuple):
-    """The backups of one computer and store.
-
-    Attributes:
-        names: the newest first.
-        misdated: those whose place is a guess. Their date is in the future, so they come last.
-    """
-
-    names: list[str]
-    misdated: Sequence[str] = ()
-
-    @property
-    def is_certain(self) -> bool:
-        """Whether each backup is known to be later than the next in `names`."""
-        return not self.misdated
+_DATE_FORMAT: Final = "%Y-%m-%d-%H%M%S"
 
 
 def format_date(moment: datetime) -> str:
     """The date in a backup's name: ``2026-11-02-093000-125``."""
-    return f"{moment:%Y-%m-%d-%H%M%S}-{moment.microsecond // 1000:03}"
+    return f"{moment:{_DATE_FORMAT}}-{moment.microsecond // 1000:03}"
 
 
 def is_dated(name: str) -> bool:
@@ -49,7 +28,7 @@ def is_dated(name: str) -> bool:
 
 
 def group_by_origin(names: Iterable[str]) -> list[list[str]]:
-    """Return the dated names of each computer and store, beginning with the one that has the latest date."""
+    """Return the dated names of each computer and store. Groups and names begin with the latest date."""
     matches = sorted(filter(None, map(_DATED_NAME.fullmatch, names)), key=lambda match: match["date"], reverse=True)
     groups: dict[str, list[str]] = {}
     for match in matches:
@@ -57,41 +36,38 @@ def group_by_origin(names: Iterable[str]) -> list[list[str]]:
     return list(groups.values())
 
 
-def read_order(folder: str, names: Sequence[str]) -> BackupOrder:
-    """Sort the backups of one computer and store."""
-    if not names:
-        return BackupOrder([])
+def find_next_name(name: str) -> str | None:
+    """Return the name that is one millisecond later; ``None`` if the calendar has no such date."""
+    origin, date = _split_name(name)
+    try:
+        moment = datetime.strptime(date, f"{_DATE_FORMAT}-%f").replace(tzinfo=UTC) + timedelta(milliseconds=1)
+    except (ValueError, OverflowError):
+        return None
+    return f"{origin}-{format_date(moment)}.age"
 
-    listed: list[str] = []
-    with suppress(OSError, ValueError), open(_locate_list(folder, names[0]), encoding="ascii") as file:
-        present = set(names)
-        listed = [name for name in dict.fromkeys(file.read().split()) if name in present]
-    # The list had every backup when it was written, so the others are later.
-    unlisted = sorted(set(names).difference(listed), reverse=True)
 
+def list_misdated(names: Sequence[str]) -> list[str]:
+    """Return those of one computer's backups of a store whose place is unknown, because they are in the future."""
     now = format_date(find_latest_plausible_date())
-    future = [name for name in unlisted if _split_name(name)[1] > now]
+    future = [name for name in names if _split_name(name)[1] > now]
     # If they all are, it is more likely this clock that is wrong.
-    if len(future) == len(names):
-        return BackupOrder(unlisted)
-    return BackupOrder([*unlisted[len(future) :], *listed, *future], future)
+    return [] if len(future) == len(names) else future
 
 
-def write_order(folder: str, names: Sequence[str]) -> None:
-    """Record the order of one computer's backups of a store, the newest first, unless their dates show it."""
-    path = _locate_list(folder, names[0])
-    if list(names) == sorted(names, reverse=True):
-        try_remove(path)
-        return
-    with suppress(StoreError):  # the backup is made, and a restore still stops at a date in the future
-        write_atomically(path, "".join(f"{name}\n" for name in names).encode(), 0o600)
+def list_newest(names: Sequence[str]) -> list[str]:
+    """Return the backup that was made last, or the two of which one was, the misdated one last.
+
+    Args:
+        names: a group of `group_by_origin`.
+    """
+    misdated = list_misdated(names)
+    # Such a name is not from a clock: its backup has seen the others.
+    if not misdated or names[0] == find_next_name(names[1]):
+        return [names[0]]
+    return [names[len(misdated)], names[0]]
 
 
 def _split_name(name: str) -> tuple[str, str]:
     match = _DATED_NAME.fullmatch(name)
     assert match is not None
     return match["origin"], match["date"]
-
-
-def _locate_list(folder: str, name: str) -> str:
-    return os.path.join(folder, f".{_split_name(name)[0]}.order")
