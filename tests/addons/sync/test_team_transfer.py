@@ -79,7 +79,7 @@ def bob(alice: Member, tmp_path_factory: pytest.TempPathFactory) -> Member:
 @pytest.mark.smoke
 def test_team_push_and_pull_each_transfer_changes_only_in_their_own_direction(alice: Member, bob: Member) -> None:
     bob.fw("set API_TOKEN", stdin="from-bob")
-    assert "`fw team push API_TOKEN --force`" in bob.fw("run -- true").err
+    assert "`fw team push API_TOKEN`" in bob.fw("run -- true").err
     assert bob.transfer("pull") == {"API_TOKEN": "behind", "DB_PASSWORD": "add"}
     assert "Commit factorywager.team" in bob.fw("team push --yes").err
     alice.fw("set DB_PASSWORD", stdin="from-alice")
@@ -109,6 +109,27 @@ def test_team_push_and_pull_keep_both_conflicting_values_until_the_user_picks_on
     assert (bob.read("vault"), bob.read("team")) == ("from-bob", "from-alice")
     bob.follow(output, choice)
     assert (bob.read("vault"), bob.read("team")) == (kept, kept)
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("has_copy", [False, True])
+@pytest.mark.parametrize("has_team_changed", [False, True])
+def test_set_advises_force_only_if_the_push_needs_it(
+    alice: Member, bob: Member, has_copy: bool, has_team_changed: bool
+) -> None:
+    if has_copy:
+        bob.fw("team pull")
+    if has_team_changed:
+        alice.follow(alice.fw("set API_TOKEN", stdin="from-alice").err)
+        bob.receive(alice)
+
+    advice = bob.fw("set API_TOKEN --yes", stdin="from-bob").err
+    is_conflict = has_copy and has_team_changed
+    assert ("--force" in advice) == is_conflict
+    if is_conflict:
+        bob.fw("team push API_TOKEN", status=NEEDS_ATTENTION)
+    bob.follow(advice)
+    assert bob.read("team") == "from-bob"
 
 
 @pytest.mark.smoke

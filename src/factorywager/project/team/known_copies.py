@@ -39,6 +39,12 @@ def list_unrecorded(store: str, entries: Iterable[Ref]) -> set[Ref]:
     return {own for own, path in locate_records(store, entries).items() if not os.path.exists(path)}
 
 
+def list_never_copied(store: str, entries: Iterable[Ref]) -> set[Ref]:
+    """Return the entries that are not known to have matched the team's at any time."""
+    paths = locate_records(store, list_unrecorded(store, entries))
+    return {own for own, path in paths.items() if not os.path.exists(path + _WRITTEN_SUFFIX)}
+
+
 def record_copies(store: str, dates: Mapping[Ref, CopyDates], lineages: Mapping[Ref, Sequence[str]]) -> None:
     """Record that these entries have the same values as the team's. One that lacks a date is not recorded."""
     for own, path in locate_records(store, dates).items():
