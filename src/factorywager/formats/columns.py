@@ -50,7 +50,7 @@ _COLUMN_WORDS: Final = _words(
     "private profile project public realm region role scope secret secretkey section server service signin sign in "
     "site ssh stage status string tag tags time title token totp type updated uri url used user userid username uuid "
     "value var variable vault version webhook website benutzer benutzername dienst kennwort konto notiz notizen "
-    "passwort wert"
+    "passwort wert address phone street"
 )
 # Only these may precede "password" where the header row is still in doubt: `MyPassword` is more likely a value.
 _QUALIFIERS: Final = _words("admin current initial master new old previous root temp temporary wifi")

@@ -42,7 +42,7 @@ from .password_managers.items import (
     mark_exported,
     mark_seed,
 )
-from .password_managers.metadata import has_site_label, is_list_of_users, is_metadata
+from .password_managers.metadata import has_site_label, is_identity, is_list_of_users, is_metadata
 from .table import Cell, Layout, format_row, preview_table, resolve_layout
 
 name = "csv"
@@ -105,8 +105,11 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     labels = [fold_label(next((part for part in value.path[:0:-1] if isinstance(part, str)), "")) for value in values]
     if _has_items(table, values):
         is_export, secret_labels = _is_export(table, chosen), list_secret_labels(labels)
+        identities = {value.row for value in values if is_identity(value.label, value.field.text)}
         found_values = [
-            _mark_item_field(found_value, value) if is_export or value.secret or label in secret_labels else found_value
+            _mark_item_field(found_value, value, in_identity=value.row in identities)
+            if is_export or value.secret or label in secret_labels
+            else found_value
             for found_value, value, label in zip(found_values, values, labels, strict=True)
         ]
 
@@ -141,10 +144,13 @@ def _is_export(table: _Table | None, chosen: Sequence[str]) -> bool:
     return not is_list_of_users(headings)
 
 
-def _mark_item_field(found_value: FoundValue, value: _Value) -> FoundValue:
+def _mark_item_field(found_value: FoundValue, value: _Value, *, in_identity: bool) -> FoundValue:
+    found_value = found_value._replace(item=join_key_path(value.row))
     if value.secret is False or (value.is_before_password and not value.secret):
         return found_value
-    if not value.secret and is_metadata(value.label, found_value.value, is_custom=value.is_custom):
+    if not value.secret and is_metadata(
+        value.label, found_value.value, is_custom=value.is_custom, in_identity=in_identity
+    ):
         return found_value
     return mark_seed(found_value) if fold_label(value.label) in SEED_LABELS else mark_exported(found_value)
 

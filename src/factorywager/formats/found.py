@@ -60,6 +60,7 @@ class FoundValue(NamedTuple):
         short_title: the title without the account, if it has one; an earlier migration may have used that name.
         is_exported: whether it is a secret of a password manager's item. No program expands such a text, and it is lost
             when the user deletes the export.
+        item: the name of the item that has it, in a password manager's export.
     """
 
     key: str
@@ -76,6 +77,7 @@ class FoundValue(NamedTuple):
     overridden_slots: tuple[Slot, ...] = ()
     short_title: str | None = None
     is_exported: bool = False
+    item: str | None = None
 
     def __repr__(self) -> str:
         return f"FoundValue({self.key!r}, line={self.line})"

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import io
 import json
+import zipfile
 
 import pytest
 
 from factorywager.formats import csv, registry
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.found import FoundValue, rewrite_values
+from factorywager.formats.password_managers import onepassword
 from harness.command_line import CommandLine
 
 BROWSER = "name,url,username,password,note\n"
@@ -135,6 +138,49 @@ def test_list_of_settings_counts_only_the_fields_that_it_has_named(command: Comm
     servers = [{"host": "a", "token": "pw-48213"} for _ in range(10)]
     (command.directory / "a.json").write_text(json.dumps({"servers": servers, "pet": "Rex"}))
     assert "servers[7].host, pet and 2 more: not secret" in command.fw("secret migrate a.json --secrets").err
+
+
+@pytest.mark.parametrize("file", ["p.csv", "bitwarden.json", "p.json", "p.toml"])
+def test_each_item_without_a_secret_is_named(command: CommandLine, file: str) -> None:
+    logins = [
+        {"name": f"Site{n}", "url": "https://a.example", "username": "ann", "password": "pw-1" * (n < 10), "note": ""}
+        for n in range(20)
+    ]
+    items = [
+        {"name": login["name"], "login": {key: login[key] for key in ("username", "password")}} for login in logins
+    ]
+    texts = {
+        "p.csv": BROWSER + "".join(",".join(login.values()) + "\n" for login in logins),
+        "bitwarden.json": json.dumps({"encrypted": False, "items": items}),
+        "p.json": json.dumps({"logins": logins}),
+        "p.toml": "".join("[[logins]]\n" + "".join(f'{key} = "{login[key]}"\n' for key in login) for login in logins),
+    }
+    (command.directory / file).write_text(texts[file])
+    names = ", ".join(f"Site{n}" for n in range(10, 20))
+    assert f"Skipped every field of {names}: no secret found." in command.fw("secret migrate --secrets", file).err
+
+
+def test_identity_keeps_its_email_address_and_the_names_of_numbered_columns() -> None:
+    table = "name,username,password,email,address1,type\nMe,,,a@b.example,Street 1,identity\n"
+    values = _read_values(f"{table}Shop,ann,pw-1,a@b.example,,password\n")
+    filled = {name: value for name, value in values.items() if value}
+    assert filled == {"Me.email": "a@b.example", "Me.address1": "Street 1", "Shop.password": "pw-1"}
+
+
+def test_identity_in_json_keeps_its_email_address() -> None:
+    items = [{"name": "Me", "type": 4, "identity": {"email": "a@b.example"}}]
+    assert _read_values(json.dumps({"items": items}), "bitwarden") == {"Me.identity.email": "a@b.example"}
+
+
+@pytest.mark.parametrize(("category", "is_stored"), [("004", True), ("001", False)])
+def test_identity_of_1password_keeps_its_email_address(category: str, is_stored: bool) -> None:
+    details = {"sections": [{"fields": [{"title": "email", "value": {"string": "a@b.example"}}]}]}
+    item = {"categoryUuid": category, "overview": {"title": "Me"}, "details": details}
+    stream = io.BytesIO()
+    with zipfile.ZipFile(stream, "w") as archive:
+        archive.writestr("export.data", json.dumps({"accounts": [{"vaults": [{"items": [item]}]}]}))
+    (found,) = onepassword.read(stream.getvalue(), "a.1pux", {})
+    assert (found.item, found.is_exported) == ("Me", is_stored)
 
 
 def test_fields_whose_labels_differ_only_in_case_are_both_stored(command: CommandLine) -> None:

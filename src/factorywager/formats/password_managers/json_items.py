@@ -13,7 +13,7 @@ from factorywager.formats.names import may_be_secret
 from factorywager.formats.nested import UNLABELLED_FIELD, NestedField, make_unique_paths
 
 from .items import NOTE_LABELS, find_account, fold_label, list_secret_labels
-from .nested_exports import ExportSecret, find_element
+from .nested_exports import ExportSecret, find_element, find_export_items
 
 _TITLES: Final = ("title", "name")
 _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)")
@@ -108,6 +108,15 @@ def title_other_secrets(
             if label and len(label) <= _MAX_TITLE_LENGTH and not may_be_secret(label):
                 titles[path] = join_key_path(_claim_path((*name, label), taken_titles))
     return titles
+
+
+def name_export_items(values: Mapping[KeyPath, str], secrets: Mapping[KeyPath, ExportSecret]) -> dict[KeyPath, str]:
+    """Return `FoundValue.item` by the path of each value; see `find_export_items`."""
+    items = find_export_items(values, secrets)
+    if not items:
+        return {}
+    names = _ItemIndex(values).name_items(items.values())
+    return {path: join_key_path(names.get(item, item)) for path, item in items.items()}
 
 
 def _claim_path(path: KeyPath, taken: set[str]) -> KeyPath:

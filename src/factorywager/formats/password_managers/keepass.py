@@ -212,9 +212,12 @@ def _read_titled_entries(entries: Sequence[Any], origin: ValueOrigin | None, con
 def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, content: _Content) -> Iterator[FoundValue]:
     for path, entry in items.items():
         element = entry._element  # pykeepass's accessors put a field's name into an XPath, where quotes break it
-        yield from _read_current_values(path, element, origin, content)
-        yield from _read_hidden_settings(path, element, origin)
-        yield from _read_attachments(path, element, origin, content)
+        current = [
+            *_read_current_values(path, element, origin, content),
+            *_read_hidden_settings(path, element, origin),
+            *_read_attachments(path, element, origin, content),
+        ]
+        yield from (found_value._replace(item=join_key_path(path)) for found_value in current)
         yield from _read_former_values(path, element, origin or _OLD, content)
 
 

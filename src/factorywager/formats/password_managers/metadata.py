@@ -69,6 +69,7 @@ _PEOPLE: Final = _fold_all(
     "is admin,is staff,is superuser,is active,last login,date joined,email verified at,remember token"
 )
 _OWN_LABELS: Final = _PLACES | _TITLES | _FOLDERS | _TYPES | _IDENTIFIERS | _DATES | _FLAGS
+_IDENTITY_TYPES: Final = _fold_all("identity,address,email")  # the latter two are LastPass's and Dashlane's
 # A checkbox, a list of who has 2FA, and an empty list of custom fields.
 _EMPTY_VALUES: Final = frozenset({"", "true", "false", "yes", "no", "[]", "{}", '{"extrafields":[]}'})
 
@@ -101,8 +102,19 @@ def is_metadata_label(label: str, *, is_custom: bool = False) -> bool:
     return not is_custom and folded in _OWN_LABELS
 
 
-def is_metadata(label: str, value: str, *, is_custom: bool = False) -> bool:
-    """Whether a field that the export does not mark as a secret can be left out; see `is_metadata_label`."""
+def is_identity(label: str, value: str) -> bool:
+    """Whether this field says that its item describes a person."""
+    return fold_label(label) in ("type", "notetype") and fold_name(value) in _IDENTITY_TYPES
+
+
+def is_metadata(label: str, value: str, *, is_custom: bool = False, in_identity: bool = False) -> bool:
+    """Whether a field that the export does not mark as a secret can be left out; see `is_metadata_label`.
+
+    Args:
+        in_identity: whether the item describes a person. Its email address is then content, and names no login.
+    """
+    if in_identity and fold_label(label) in _USERS:
+        return not value.strip()
     if fold_label(label) in FREE_TEXT_LABELS or is_password_name(label):
         return not value.strip()
     return value.strip().lower() in _EMPTY_VALUES or is_metadata_label(label, is_custom=is_custom)

@@ -21,7 +21,7 @@ from .items import (
     fold_label,
     mark_exported,
 )
-from .metadata import has_site_label, is_list_of_users, is_metadata, is_metadata_label
+from .metadata import has_site_label, is_identity, is_list_of_users, is_metadata, is_metadata_label
 
 # Members that show a password manager's item: of Enpass, of `op item get`, of Passman, and of Keeper.
 _ITEM_MEMBERS: Final = (
@@ -75,9 +75,20 @@ def find_export_secrets(
             continue
         label, is_custom = _find_label(path, item, values, members)
         is_marked = fields.get(path, UNLABELLED_FIELD).secret
-        if is_marked or not (is_metadata(label, text, is_custom=is_custom) or _describes_item(path, item, values)):
+        # Bitwarden numbers its types, and has a member for each.
+        in_identity = "identity" in path[len(item) :] or is_identity("type", values.get((*item, "type"), ""))
+        is_left_out = is_metadata(label, text, is_custom=is_custom, in_identity=in_identity)
+        if is_marked or not (is_left_out or _describes_item(path, item, values)):
             secrets[path] = ExportSecret(item, label)
     return secrets
+
+
+def find_export_items(values: Mapping[KeyPath, str], secrets: Mapping[KeyPath, ExportSecret]) -> dict[KeyPath, KeyPath]:
+    """The item of each value in the export that has these secrets, also if the item has none of them."""
+    lists = {_strip_indexes(secret.item) for secret in secrets.values() if secret.item}
+    if not lists:
+        return {}
+    return {path: item for path in values if (item := _find_item(path, lists)) is not None}
 
 
 def mark_export_secret(found_value: FoundValue, path: KeyPath) -> FoundValue:

@@ -37,6 +37,7 @@ _MAX_EXPORT_SIZE: Final = 64 << 20
 
 _ACTIVE: Final = "active"
 _ARCHIVED: Final = "archived"
+_IDENTITY: Final = "004"  # a category, as in Bitwarden's importer
 _FORMER: Final = "former"
 _CONTROLS: Final = ("B", "C", "I")  # the buttons and checkboxes of a saved web form
 _KNOWN_DETAILS: Final = frozenset(
@@ -113,14 +114,21 @@ class _ItemReader:
         accounts: dict[KeyPath, str] = {}
         for title, item in zip(titles, items, strict=True):
             details = get_dict(item, "details")
-            found_values += self._read_fields((*prefix, *title), details, origin)
-            found_values += self._read_attachments((*prefix, *title), details, origin)
+            item_path = (*prefix, *title)
+            in_identity = get_str(item, "categoryUuid") == _IDENTITY
+            contents = [
+                *self._read_fields(item_path, details, origin, in_identity=in_identity),
+                *self._read_attachments(item_path, details, origin),
+            ]
+            found_values += [found_value._replace(item=join_key_path(item_path)) for found_value in contents]
             # The account may become part of a title, so it must not come from a secret field.
             plain_fields = {fold_label(path[-1]): value for path, value, secret in _fields(details) if not secret}
             accounts[title] = find_account(plain_fields)
         return add_accounts_to_titles(found_values, accounts, f"{join_key_path(prefix)}." if prefix else "")
 
-    def _read_fields(self, item: KeyPath, details: dict[str, Any], origin: ValueOrigin | None) -> Iterator[FoundValue]:
+    def _read_fields(
+        self, item: KeyPath, details: dict[str, Any], origin: ValueOrigin | None, *, in_identity: bool
+    ) -> Iterator[FoundValue]:
         seeds = {get_str(value, "totp") for value in _list_values(details)}
         for path, value, secret in _fields(details):
             key = self._claim_key((*item, *path))
@@ -132,7 +140,7 @@ class _ItemReader:
             field = FoundValue(key, value, origin=_OLD if is_former else origin)
             if value in seeds:
                 yield mark_seed(field)
-            elif secret or not is_metadata(str(path[-1]), value, is_custom=True):
+            elif secret or not is_metadata(str(path[-1]), value, is_custom=True, in_identity=in_identity):
                 yield mark_exported(field)
             else:
                 yield field

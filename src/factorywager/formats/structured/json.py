@@ -31,7 +31,12 @@ from factorywager.formats.nested import (
     split_assignment,
 )
 from factorywager.formats.password_managers.items import add_accounts_to_titles
-from factorywager.formats.password_managers.json_items import ExportItems, find_items, title_other_secrets
+from factorywager.formats.password_managers.json_items import (
+    ExportItems,
+    find_items,
+    name_export_items,
+    title_other_secrets,
+)
 from factorywager.formats.password_managers.nested_exports import ExportSecret, find_export_secrets, mark_export_secret
 
 from . import kube_manifests, terraform_state
@@ -106,7 +111,12 @@ def read_leaves(document: Document, *, is_export: bool = False) -> list[FoundVal
 
     secrets = find_export_secrets(texts, fields, is_export=is_export)
     found_by_path |= _mark_export(found_by_path, secrets, texts, items)
-    return add_accounts_to_titles(list(found_by_path.values()), items.accounts)
+    item_names = name_export_items(texts, secrets)
+    found_values = [
+        found_value._replace(item=item_names[path]) if path in item_names else found_value
+        for path, found_value in found_by_path.items()
+    ]
+    return add_accounts_to_titles(found_values, items.accounts)
 
 
 def _mark_export(

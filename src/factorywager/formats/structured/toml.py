@@ -21,6 +21,7 @@ from factorywager.formats.nested import (
     make_assignment_writer,
     split_assignment,
 )
+from factorywager.formats.password_managers.json_items import name_export_items
 from factorywager.formats.password_managers.nested_exports import find_export_secrets, mark_export_secret
 
 from .toml_text import TomlWalk, describe_toml_error
@@ -53,6 +54,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     texts = {leaf.path: values.get(join_key_path(leaf.path), "") for leaf in leaves}
     fields = find_field_labels(texts, find_true_paths(root))
     exported = find_export_secrets(texts, fields)
+    item_names = name_export_items(texts, exported)
 
     for leaf in leaves:
         key = join_key_path(leaf.path)
@@ -73,6 +75,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
                 remarks=remarks,
                 secret=field.secret,
                 label=label,
+                item=item_names.get(leaf.path),
             )
             found_values.append(mark_export_secret(found_value, leaf.path) if leaf.path in exported else found_value)
 

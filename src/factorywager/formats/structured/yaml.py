@@ -24,6 +24,7 @@ from factorywager.formats.document import (
 )
 from factorywager.formats.found import FoundValue, ValueOrigin
 from factorywager.formats.nested import UNLABELLED_FIELD, find_field_labels, make_assignment_writer, split_assignment
+from factorywager.formats.password_managers.json_items import name_export_items
 from factorywager.formats.password_managers.nested_exports import find_export_secrets, mark_export_secret
 
 from . import kube_manifests
@@ -102,12 +103,15 @@ def make_found_values(
     texts = {leaf.path: leaf.value for leaf in leaves}
     fields = find_field_labels(texts, true_paths)
     exported = find_export_secrets(texts, fields)
+    item_names = name_export_items(texts, exported)
 
     found_values = []
     for key, occurrences in leaves_by_key.items():
         path = occurrences[-1].path
         found_value, field = _make_found(document, key, occurrences), fields.get(path, UNLABELLED_FIELD)
-        found_value = found_value._replace(label=found_value.label or field.name, secret=field.secret)
+        found_value = found_value._replace(
+            label=found_value.label or field.name, secret=field.secret, item=item_names.get(path)
+        )
         found_values.append(mark_export_secret(found_value, path) if path in exported else found_value)
     return found_values
 
