@@ -65,7 +65,7 @@ TOOLS: dict[str, tuple[str | None, str, list[str], str]] = {
     "pip": ("pip.conf", "[global]\nindex-url = https://bob:made-up@a.example/\n", [], "keyring get a.example bob"),
     "uv": ("uv.toml", '[[index]]\nurl = "https://bob:made-up@a.example/"\n', [], "keyring get a.example bob"),
     "ansible": (None, "ansible:dev", ["dev"], "factorywager-client --vault-id dev"),
-    "ssh": (None, "ssh-key:/keys/a", ["/keys/a"], "factorywager-askpass 'Enter passphrase for /keys/a'"),
+    "ssh": (None, "ssh-key:/keys/a", ["/keys/a"], "factorywager-askpass 'Enter passphrase for /keys/a: '"),
     "google": (None, "google:default", [], "factorywager helper google default"),
     "bazel": (None, "bazel:https://a.example", ["a.example"], "factorywager-bazel get"),
 }
