@@ -66,7 +66,8 @@ def test_an_export_for_a_profile_leaves_out_the_settings_of_an_untracked_dotenv_
     assert "skipped DB_HOST, which only your .env sets" in done.err
     ada.fw(f"export --secrets {PRODUCTION} -o ../script")
     script = (ada.directory.parent / "script").read_text()
-    assert ("REGION" in script, "localhost" in script) == (True, False)
+    assert "REGION" in script
+    assert "localhost" not in script
 
     assert ada.fw(f"{EXPORT} --only DB_HOST").json() == {"DB_HOST": "localhost"}
     ada.git("add -f .env")
@@ -102,7 +103,8 @@ def test_a_shell_export_leaves_a_setting_of_an_unimported_local_file_to_the_load
     write_files(ada, {".env.local": "PORT=2"})
     for line in ("export", "export --secrets"):
         done = ada.fw(line)
-        assert ("PORT=" in done.text, "NAME=" in done.text) == (False, True)
+        assert "PORT=" not in done.text
+        assert "NAME=" in done.text
         assert "warning" not in done.err
 
 

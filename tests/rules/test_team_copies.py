@@ -126,7 +126,8 @@ def test_export_rejects_a_team_value_that_was_replaced_on_another_branch(load):
     (team.carol.directory / "template").write_text("{{ API_KEY }}")
     for line, override in ((export, "--only API_KEY --force"), (f"project inject template {PRODUCTION}", "--force")):
         done = team.carol.fw(line, status=ConflictError.exit_status)
-        assert ("API_KEY was replaced" in done.err, done.text) == (True, "")
+        assert "API_KEY was replaced" in done.err
+        assert done.text == ""
         assert LIVE in team.carol.fw(f"{line} {override}").text
 
 

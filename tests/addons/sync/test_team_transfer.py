@@ -215,6 +215,7 @@ def test_profiles_team_value_wins_over_a_local_copy_inherited_from_the_default_p
     alice.fw("team push API_TOKEN --profile staging")
     bob.receive(alice)
     bob.fw("team pull API_TOKEN DB_PASSWORD")
+    bob.fw("setup")
 
     done = bob.fw("run --profile staging -- printenv API_TOKEN DB_PASSWORD")
     assert done.text.split() == ["staging-value", f"db-{OLD}"]

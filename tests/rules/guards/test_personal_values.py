@@ -152,7 +152,8 @@ def test_a_script_s_import_still_declares_a_required_secret(team):
 def test_get_and_export_give_the_team_s_value_despite_a_shell_variable(team, line):
     done = team.carol.fw(line, env={"API_KEY": OTHER})
     assert (LIVE if PRODUCTION in line else DEVELOPMENT) in done.text
-    assert (OTHER in done.text, done.err) == (False, "")
+    assert OTHER not in done.text
+    assert done.err == ""
     assert OTHER in team.carol.fw(line, env={"API_KEY": OTHER, "CI": "true"}).text
 
 

@@ -163,7 +163,8 @@ def test_the_library_shares_an_own_value_only_by_name(team, way, is_reversed):
         shared.delete("api-key")
         sync = Sync(shared, other=own) if is_reversed else Sync(own, other=shared)
         (change,) = sync.apply().changes
-        assert (change.done, shared.get("api-key")) == (False, None)
+        assert not change.done
+        assert shared.get("api-key") is None
         sync.apply(**{"there" if is_reversed else "here": ["api-key"]})
         assert shared.get("api-key") == OTHER
 

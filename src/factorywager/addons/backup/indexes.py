@@ -74,7 +74,7 @@ def index_entry(store: str, entry: FullEntry) -> tuple[str, IndexedEntry]:
     """Return the hash and the description of a readable entry."""
     assert entry.current is not None
     name_hash = hash_name(store, entry.ref)
-    # In a vault, a new entry under the name of a lost one is a different one. Other stores may date each value anew.
+    # In a vault, a new entry under the name of a lost one is a different one. Other stores may give each value a new date.
     created = entry.created.timestamp() if store == "vault" and entry.created else 0
 
     indexed = IndexedEntry(
@@ -203,7 +203,7 @@ def _read_details(name: str, hashes: frozenset[str]) -> Index | None:
     FORMAT.check_version(details["format"])
 
     entries = {entry_hash: IndexedEntry(*fields) for entry_hash, fields in details["entries"].items()}
-    # 1.x has written the hashes anew.
+    # 1.x has rewritten the hashes.
     if entries.keys() != hashes:
         return None
     return Index(entries, frozenset(details["dates"]), frozenset(details["gaps"]), is_restored=details["restored"])
