@@ -74,7 +74,7 @@ def index_entry(store: str, entry: FullEntry) -> tuple[str, IndexedEntry]:
     """Return the hash and the description of a readable entry."""
     assert entry.current is not None
     name_hash = hash_name(store, entry.ref)
-    # In a vault, a new entry under the name of a lost one is a different one. Other stores may give each value a new date.
+    # In a vault, a new entry under the name of a lost one is a different one. Other stores may date each value.
     created = entry.created.timestamp() if store == "vault" and entry.created else 0
 
     indexed = IndexedEntry(
