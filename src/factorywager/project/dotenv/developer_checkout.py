@@ -77,6 +77,11 @@ def _is_untracked(path: str, deadline: Deadline) -> Flow[bool]:
     top = find_worktree_root(folder)
     if top is None:
         return _would_be_ignored(path)
+
+    # A repository without an index tracks nothing.
+    index_path = os.path.join(top, ".git", "index")
+    if os.path.isdir(os.path.dirname(index_path)) and not os.path.lexists(index_path):
+        return True
     from factorywager.system.git import read_git
 
     listed = yield from read_git(folder, deadline, "--literal-pathspecs", "ls-files", "--", name)
@@ -85,9 +90,9 @@ def _is_untracked(path: str, deadline: Deadline) -> Flow[bool]:
 
     # A container may lack git, and git rejects another user's clone. Versions 2 and 3 of the index have whole names.
     try:
-        index = read_regular_file(os.path.join(top, ".git", "index"), _MAX_INDEX_BYTES)
-    except OSError as error:
-        return isinstance(error, FileNotFoundError)
+        index = read_regular_file(index_path, _MAX_INDEX_BYTES)
+    except OSError:
+        return False
     is_searchable = index.startswith((b"DIRC\0\0\0\2", b"DIRC\0\0\0\3")) and len(index) < _MAX_INDEX_BYTES
     return is_searchable and os.fsencode(name) + b"\0" not in index
 
