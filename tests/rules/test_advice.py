@@ -19,7 +19,6 @@ from addons.rotation.offboarding import answer
 from factorywager.errors import ConflictError, InteractionNotAllowedError, InteractionRequiredError
 from harness.loaders import require_compose
 from harness.parts import require_package
-from migration.frameworks.packages import build_environment, install_modules
 
 from .situations import make_value, write_project
 from .user import User, parse_environment
@@ -659,6 +658,8 @@ def test_a_refused_python_app_gets_the_profiles_setting_after_the_advised_edit(t
 
 @pytest.mark.long
 def test_each_way_past_a_refused_dotenv_cli_gives_the_whole_value_or_none(tmp_path):
+    from migration.frameworks.packages import build_environment, install_modules  # needs the `test` extra
+
     package = '{"scripts": {"db": "dotenv -- knex"}, "devDependencies": {"dotenv-cli": "11"}}'
     shell = import_project(tmp_path, {".env": SETTINGS[".env"], "package.json": package})
     (tmp_path / "dotenv").symlink_to(install_modules() / "dotenv-cli/cli.js")  # the dotenv package has that name too
@@ -677,6 +678,8 @@ def test_each_way_past_a_refused_dotenv_cli_gives_the_whole_value_or_none(tmp_pa
 
 @pytest.mark.long
 def test_a_refused_honcho_passes_the_secret_on_without_the_named_line(tmp_path):
+    from migration.frameworks.packages import build_environment  # needs the `test` extra
+
     shell = import_project(
         tmp_path,
         {
@@ -696,6 +699,8 @@ def test_a_refused_honcho_passes_the_secret_on_without_the_named_line(tmp_path):
 
 @pytest.mark.long
 def test_a_refused_honcho_gets_each_profiles_secret_after_the_advised_steps(tmp_path):
+    from migration.frameworks.packages import build_environment  # needs the `test` extra
+
     files = {".env": f"API_TOKEN={TOKEN}\nDB_PASSWORD={OTHER}\n", ".env.test": "API_TOKEN=test\n"}
     shell = Shell(tmp_path)
     write_project(shell.user, shell.root, {**files, ".env.staging": f"API_TOKEN={LIVE}\n"})

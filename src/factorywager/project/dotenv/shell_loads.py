@@ -106,7 +106,8 @@ def _reads_current_folder(load: ShellLoad, script: str) -> bool:
     steps += load.text
     levels = steps.count("dirname") + steps.count("..")
     start = script if "dirname" in steps else os.curdir
-    return os.path.abspath(os.path.join(start, *[os.pardir] * levels)) == os.path.abspath(os.curdir)
+    folder = os.path.normpath(os.path.join(start, *[os.pardir] * levels))
+    return identify_path(folder) == identify_path(os.curdir)
 
 
 def _uses_value(text: str, name: str) -> bool:
@@ -182,7 +183,7 @@ def _is_own_file(file: DotenvFile, operand: str) -> bool:
 
 def _may_be_folder(written: str, folder: str) -> bool:
     if not re.search("[$)]", written):
-        return not written.strip("./") or os.path.abspath(written) == folder
+        return not written.strip("./") or identify_path(written) == identify_path(folder)
     if re.fullmatch(r"\$\{?HOME\}?/", written):
         return folder == user_home()
     last = re.search(r"/(\w[\w.-]*)/\Z", written)
