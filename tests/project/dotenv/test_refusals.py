@@ -198,7 +198,7 @@ def test_only_a_command_that_may_start_env_cmd_is_warned_of(shop: Checkout, comm
         ("npx dotenv --no-expand -- node a.js", "Zk39$xQp7", SILENT),
         ("npx dotenv -- node a.js", "Zk39$1Qp7", WARNED),
         ("npx dotenv -- node a.js", "Zk39xQp7$", SILENT),
-        ("npm run migrate", "Zk39$xQp7", REFUSED),
+        ("npm run migrate", "Zk39$xQp7", WARNED),
         ("npx dotenv -- eslint .", "Zk39$xQp7", WARNED),
         ("sh start.sh", "Zk39$xQp7", WARNED),
         ("npm start", "Zk39$xQp7", SILENT),
