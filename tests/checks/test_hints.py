@@ -137,7 +137,7 @@ def test_hint_check_detects_an_invalid_command(command):
 
 
 def test_suggested_commands_that_name_a_secret_are_built_by_the_hint_helpers():
-    """Use `format_entry_command` or `format_command` of cli/secrets/hints.py, or project/hints.py below `cli`."""
+    """Use `format_entry_command` or `format_command` of cli/entries/hints.py, or project/hints.py below `cli`."""
     allowed = {file for files in EXCEPTIONS.values() for file in files}
     found = [(file, line) for file, line, text in list_messages() if HAND_MADE.search(text)]
     assert [f"{file}:{line}" for file, line in found if file not in allowed] == []

@@ -69,7 +69,7 @@ CACHE = {"factorywager.middleware.cache", "factorywager.model.arena"}
 WRITING_ONLY = {
     "factorywager.middleware.verbs.entries",
     "factorywager.stores.abilities",
-    "factorywager.cli.secrets.hints",
+    "factorywager.cli.entries.hints",
 }
 FACADES = {"factorywager.aio", "factorywager.flow.asynchronous", "factorywager.system.bus.asynchronous"}
 
@@ -191,7 +191,7 @@ WRITING = (
 HISTORY = {"middleware.history.store"}
 # Whether the service is that of a project at hand, in which a secret has its variable's name too.
 LABELS = {
-    "cli.secrets.labels", "cli.secrets.naming", "model.plurals", "model.stored_format", "stores.spelling",
+    "cli.entries.labels", "cli.entries.naming", "model.plurals", "model.stored_format", "stores.spelling",
     "cli.project", "cli.project.current", "project", "project.folder_services", "project.location",
 }  # fmt: skip
 STORES = (
@@ -225,7 +225,7 @@ KINDS = {
         ENTRIES
         | HISTORY
         | LABELS
-        | {"cli.secrets.deleting", "cli.secrets.reference_warnings", "model.plurals", "records", "records.deletions"},
+        | {"cli.secrets.deleting", "cli.changes.reference_warnings", "model.plurals", "records", "records.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],

@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.errors import LockedError
 from factorywager.flow.progress import Progress
-from factorywager.project.needs.usage import find_env_reads
+from factorywager.project.survey.variable_usage import find_env_reads
 from harness.command_line import CommandLine
 from harness.in_process import fw
 from harness.terminal import Terminal, at_terminal

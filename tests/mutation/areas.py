@@ -69,7 +69,7 @@ AREAS = {
         folders="project rules",
     ),
     "changes": Area(
-        files="cli/secrets/after_change cli/secrets/written_values cli/secrets/deleted_values",
+        files="cli/changes/after_change cli/changes/written_values cli/changes/deleted_values",
         folders="cli/secrets rules",
     ),
     "leaving": Area(

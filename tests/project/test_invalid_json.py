@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.dotenv.usage.modes import find_modes
+from factorywager.project.survey.scripts.modes import find_modes
 
 TOKEN = "made_up_7Qb2aZ93kLm4"
 

@@ -8,8 +8,8 @@ from unittest.mock import patch
 import pytest
 
 from factorywager.project.dotenv import layout
-from factorywager.project.dotenv.usage import defaults
 from factorywager.project.start_hooks import checkouts
+from factorywager.project.survey import defaults
 from harness.in_process import fw
 from harness.monorepo import create_recorded_app, create_workspace
 

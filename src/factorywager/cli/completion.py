@@ -19,12 +19,12 @@ from factorywager.stores.registry import PROVIDERS
 
 from .command_session import CommandSession
 from .command_tree import DESCRIPTIONS, VISIBLE
+from .entries.naming import find_manifest
 from .options import CommonOptions
 from .output import Output
 from .parser import Completer, add_options
 from .project import current
 from .registry import GROUPS, SPELLINGS, load
-from .secrets.naming import find_manifest
 
 _TIMEOUT = 2.0
 

@@ -15,10 +15,10 @@ from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.project.start_hooks.node_hook import has_node_shim
+from factorywager.project.survey.loaders.node_options import drops_preload, list_overwriting_files
 from factorywager.system.repositories import find_worktree_root
 
 from .checkout import load_project
-from .importing.detection.node_options import drops_preload, list_overwriting_files
 from .importing.readers import RepositorySurvey
 from .importing.start_warnings import list_moved_secrets
 from .starting.folder import ProjectFolder

@@ -32,10 +32,10 @@ from factorywager.model.suggestions import suggest_name
 from factorywager.operations import Operations
 from factorywager.project import legacy_names
 from factorywager.project.dotenv.syntax.file_names import is_example
-from factorywager.project.needs.declarable import is_declarable
 from factorywager.project.value_files import ValueFile
 
 from .earlier_entries import find_earlier_entries
+from .init.declarable import is_declarable
 from .unparsed import find_unparsed_secrets
 
 _MIN_VALUE_LENGTH: Final = 8  # characters; a shorter value may occur in another one by chance

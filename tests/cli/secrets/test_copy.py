@@ -12,12 +12,12 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.secrets.clipboard.fingerprint import ValueFingerprint
-from factorywager.cli.secrets.clipboard.keeper import KINDS
-from factorywager.cli.secrets.clipboard.programs import ProgramClipboard
-from factorywager.cli.secrets.clipboard.wayland import supports_data_control
 from factorywager.cli.secrets.commands.copying import choose_clipboard
 from factorywager.model import Secret
+from factorywager.system.clipboard.fingerprint import ValueFingerprint
+from factorywager.system.clipboard.keeper import KINDS
+from factorywager.system.clipboard.programs import ProgramClipboard
+from factorywager.system.clipboard.wayland import supports_data_control
 from harness.command_line import CommandLine
 from harness.memory import occurrences
 from harness.parts import require

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from factorywager.migration.importing import detection
-from factorywager.migration.importing.detection import dependencies
+from factorywager.project.survey import loaders as detection
+from factorywager.project.survey.loaders import dependencies
 
 from .rows import DEPENDENCY_ROWS
 

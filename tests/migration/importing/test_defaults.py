@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from factorywager.project.dotenv.usage.defaults import find_defaults
+from factorywager.project.survey.defaults import find_defaults
 from harness.command_line import CommandLine
 from migration.importing.workshop import DJANGO, SECRET, find_reference, import_files, read_manifest, run_env, write
 

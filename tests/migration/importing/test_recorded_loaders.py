@@ -7,8 +7,8 @@ import tomllib
 
 import pytest
 
-from factorywager.project.dotenv.usage.recorded_loaders import read_loaders
 from factorywager.project.manifest.compiled import DotenvTable
+from factorywager.project.survey.recorded_loaders import read_loaders
 
 from .dotenv_readers import find_loaders, package, write_files
 from .in_process import ImportProject

@@ -8,10 +8,10 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from factorywager.cli.secrets.clipboard import macos
-from factorywager.cli.secrets.clipboard.fingerprint import ValueFingerprint
 from factorywager.errors import PlatformError
 from factorywager.model import Secret
+from factorywager.system.clipboard import macos
+from factorywager.system.clipboard.fingerprint import ValueFingerprint
 from harness.platforms.pasteboard import TEXT, Pasteboard, compile_appkit
 from harness.process import eventually
 

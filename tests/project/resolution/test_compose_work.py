@@ -11,7 +11,7 @@ from types import FrameType
 import pytest
 
 from factorywager.errors import TooLongError
-from factorywager.project.needs.usage import compare_with_code
+from factorywager.project.survey.variable_usage import compare_with_code
 from harness.work import counted
 
 from .projects import ResolverProject, manifest

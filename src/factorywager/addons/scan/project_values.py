@@ -17,10 +17,10 @@ from factorywager.operations import Operations
 from factorywager.project.exclusions import ExclusionRules
 from factorywager.project.inventory import Inventory, ValueLocation, take_inventory
 from factorywager.project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
-from factorywager.project.needs.usage import has_manifest
 from factorywager.project.project import Project, load_project
 from factorywager.project.resolver import Resolver
 from factorywager.project.sources.team_precedence import find_excluding_profile
+from factorywager.project.survey.variable_usage import has_manifest
 from factorywager.project.trust import Trust
 from factorywager.stores.team import storage as team_place
 from factorywager.stores.team.file import STORE

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError
 from factorywager.model.ref import variable_to_entry_name
-from factorywager.project.dotenv.usage.modes import normalize_modes
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.survey.scripts.modes import normalize_modes
 
 from .places import SyncPlace, has_synced_write
 from .side import PER_ENTRY_ERRORS, SideState, SyncSide

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
+from factorywager.cli.entries.labels import label_service
+from factorywager.cli.entries.naming import find_manifest, find_variable, match_name
 from factorywager.cli.output import STDOUT, fit_line, format_sentence
 from factorywager.cli.registry import get_display_name
-from factorywager.cli.secrets.labels import label_service
-from factorywager.cli.secrets.naming import find_manifest, find_variable, match_name
 from factorywager.model.operation import Verb
 from factorywager.model.plurals import join_first
 from factorywager.model.ref import is_reserved

@@ -7,16 +7,16 @@ import stat
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from factorywager.cli.changes.remaining_values import make_reported_variables
+from factorywager.cli.entries.hints import format_command, format_entry_command
+from factorywager.cli.entries.naming import find_project, find_variable, list_declarations
 from factorywager.errors import ArgumentValueError
 from factorywager.model.fields import InvalidValueError
 from factorywager.model.shell import redirect_input
 from factorywager.model.storable import require_storable
 from factorywager.project.manifest import conversion
 
-from .hints import format_command, format_entry_command
 from .mistyped_paths import is_mistyped_path
-from .naming import find_project, find_variable, list_declarations
-from .remaining_values import make_reported_variables
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session

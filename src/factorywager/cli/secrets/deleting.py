@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.naming import is_project_service
 from factorywager.errors import ArgumentValueError
 from factorywager.model.ref import describe_store
-
-from .naming import is_project_service
 
 if TYPE_CHECKING:
     from factorywager.cli.options import CommonOptions

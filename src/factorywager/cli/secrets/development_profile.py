@@ -6,10 +6,9 @@ import copy
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from factorywager.cli.entries.naming import find_named_declaration
 from factorywager.cli.project import current
 from factorywager.errors import FactoryWagerError
-
-from .naming import find_named_declaration
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session

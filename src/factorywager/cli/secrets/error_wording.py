@@ -5,14 +5,14 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.hints import rewrite_library_commands
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_manifest, find_variable
 from factorywager.detection.tokens import identify_token
 from factorywager.errors import FactoryWagerError, NotFoundError
 from factorywager.model.ref import format_list_hint
 from factorywager.model.shell import quote_argument
 
-from .hints import rewrite_library_commands
-from .labels import label_secret
-from .naming import find_manifest, find_variable
 from .not_found_hints import advise_not_found
 
 if TYPE_CHECKING:

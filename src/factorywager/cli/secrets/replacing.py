@@ -5,10 +5,9 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.labels import label_secret
 from factorywager.flow.request import pause_deadlines
 from factorywager.model.ref import describe_store, escape_text
-
-from .labels import label_secret
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -21,25 +21,25 @@ from factorywager.cli.session import Session
 from factorywager.cli.terminal.progress import make_scan_progress
 from factorywager.errors import FactoryWagerError, StoreError
 from factorywager.flow import Deadline
+from factorywager.migration.init.discovery import discover_variables
+from factorywager.migration.init.initial import (
+    InitialManifest,
+    build_initial_manifest,
+    derive_subproject_service,
+    reject_existing_manifest,
+)
 from factorywager.model.paths import format_path, identify_path
 from factorywager.model.plurals import format_count, join_first
 from factorywager.model.settings import DEFAULT_SERVICE
 from factorywager.model.shell import join_arguments, quote_argument
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.manifest_file import ManifestChange
-from factorywager.project.needs.discovery import discover_variables
-from factorywager.project.needs.initial import (
-    InitialManifest,
-    build_initial_manifest,
-    derive_subproject_service,
-    reject_existing_manifest,
-)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from factorywager.migration.init.declaration_drafts import DeclarationDrafts
     from factorywager.model import Ref
-    from factorywager.project.needs.declaration_drafts import DeclarationDrafts
     from factorywager.project.value_files import ValueFile
 
     from .documents import Initialized

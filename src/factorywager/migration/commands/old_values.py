@@ -38,7 +38,7 @@ def warn_of_old_values(session: Session, conflicts: Mapping[str, Sequence[Migrat
 
 def describe_switched_values(session: Session, plans: Iterable[MigrationPlan]) -> str | None:
     """Return a warning if the app follows the team after these migrations, because their values are outdated copies."""
-    from factorywager.cli.secrets.team_changes import find_outdated_copies
+    from factorywager.cli.changes.team_changes import find_outdated_copies
 
     labels = {}
     for plan in plans:
@@ -93,7 +93,7 @@ def _compare_with_team(
     session: Session, service: str, entries: Mapping[str, tuple[Ref, Secret]], replaced: list[str], exposed: list[str]
 ) -> None:
     """Add the labels of one service's entries to ``replaced`` and ``exposed``."""
-    from factorywager.cli.secrets.team_changes import get_team_copy_updater
+    from factorywager.cli.changes.team_changes import get_team_copy_updater
     from factorywager.project.team.checkout import find_exposed_values, find_replaced_values
 
     updater = get_team_copy_updater(session)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.changes.team_changes import get_team_copy_updater
 from factorywager.cli.team.team import TeamOperations
 from factorywager.errors import FactoryWagerError, join_hint
 from factorywager.model import Ref

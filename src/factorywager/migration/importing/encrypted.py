@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from factorywager.cli.secrets.declaration_rules import find_value_problem
 from factorywager.errors import ArgumentValueError, ConflictError
 from factorywager.formats import sops
+from factorywager.migration.init.declarable import is_declarable
 from factorywager.migration.migrations import MigrationJob
 from factorywager.migration.plan import PrecomputedEdit
 from factorywager.migration.selection import ChosenValue
@@ -26,7 +27,6 @@ from factorywager.project.dotenv.syntax.profile_names import suggest_profile
 from factorywager.project.folder_services import plan_service_record
 from factorywager.project.manifest import conversion
 from factorywager.project.migrated.file_records import FileTreatment
-from factorywager.project.needs.declarable import is_declarable
 
 from .entry_names import EntryNamer
 from .manifests import declare_variables

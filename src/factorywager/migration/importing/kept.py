@@ -34,7 +34,7 @@ def find_kept_variables(project: Project | None, table: DotenvTable) -> set[str]
 
 def can_keep(name: str) -> bool:
     """Whether a manifest can declare a variable without needing `fw allow` for it."""
-    from factorywager.project.needs.declarable import is_declarable
+    from factorywager.migration.init.declarable import is_declarable
 
     return is_declarable(name) and not is_dangerous(name)
 

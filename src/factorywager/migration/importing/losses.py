@@ -17,14 +17,15 @@ from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 from factorywager.project.dotenv.placeholders import find_placeholders
 from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX
 from factorywager.project.dotenv.syntax.loaders import RUNNERS, UNKNOWN
-from factorywager.project.dotenv.usage.source_files import read_source
+from factorywager.project.survey.files import read_source
+from factorywager.project.survey.loaders.bare_exports import list_selected_references, selects_nothing
 from factorywager.stores.container_volumes import outlives_vault
 
-from .detection.bare_exports import list_selected_references, selects_nothing
 from .start_warnings import find_container_losses, list_moved_secrets
 
 if TYPE_CHECKING:
-    from .detection.mentions import DotenvMention
+    from factorywager.project.survey.loaders.mentions import DotenvMention
+
     from .planning import FolderPlan, ImportContext, SecretMove
     from .readers import RepositorySurvey
 

@@ -155,7 +155,7 @@ def _expand(file: ImportFile, found_value: FoundValue, known: Mapping[str, str])
 
 
 def _find_problem(op_value: OpValue, parts: Mapping[str, str | None]) -> str | None:
-    from factorywager.project.needs.declarable import is_declarable
+    from factorywager.migration.init.declarable import is_declarable
 
     if not is_declarable(op_value.name):
         return "its name is not valid in factorywager.toml"

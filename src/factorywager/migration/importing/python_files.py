@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from factorywager.project.dotenv.usage.mode_files import is_mentioned, is_spelled_out, list_sources
-from factorywager.project.dotenv.usage.modes import TEST, normalize_modes
-from factorywager.project.dotenv.usage.source_files import read_source, remove_comments
+from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.mode_files import is_mentioned, is_spelled_out, list_sources
+from factorywager.project.survey.scripts.modes import TEST, normalize_modes
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout

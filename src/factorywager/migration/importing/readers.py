@@ -12,20 +12,19 @@ from typing import Final, NamedTuple
 from factorywager.model.paths import identify_path, make_relative_path
 from factorywager.project.dotenv.syntax.file_names import is_example, parse_mode
 from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
-from factorywager.project.dotenv.usage.source_files import read_source
 from factorywager.project.location import is_within
-
-from .detection.code import LANGUAGES, lets_environment_override_viper
-from .detection.commands import OTHER_PROGRAM
-from .detection.mentions import DotenvMention, find_mentions
-from .detection.search import find_uses
-from .detection.starts.commands import find_compose_files_with_other_env
-from .detection.starts.compose import read_compose_files
-from .detection.starts.record import BrokenStart
-from .detection.starts.search import find_broken_starts
-from .detection.text_readers import is_text_reader
-from .detection.tools import Tool, identify_shell_tool
-from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, join_paths, match_path
+from factorywager.project.survey.files import read_source
+from factorywager.project.survey.loaders.code import LANGUAGES, lets_environment_override_viper
+from factorywager.project.survey.loaders.commands import OTHER_PROGRAM
+from factorywager.project.survey.loaders.mentions import DotenvMention, find_mentions
+from factorywager.project.survey.loaders.search import find_uses
+from factorywager.project.survey.loaders.text_readers import is_text_reader
+from factorywager.project.survey.loaders.tools import Tool, identify_shell_tool
+from factorywager.project.survey.starts.commands import find_compose_files_with_other_env
+from factorywager.project.survey.starts.compose import read_compose_files
+from factorywager.project.survey.starts.record import BrokenStart
+from factorywager.project.survey.starts.search import find_broken_starts
+from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, join_paths, match_path
 
 _EXTERNAL_LOADERS: Final = frozenset(name for name, loader in LOADERS.items() if loader.is_external)
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")

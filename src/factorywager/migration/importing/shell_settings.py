@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
-from factorywager.project.dotenv.usage.source_files import read_source, remove_comments
+from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.loaders.tools import MISE, Tool
 
-from .detection.tools import MISE, Tool
 from .side_notes import SideNote
 from .start_warnings import add_profile_option
 

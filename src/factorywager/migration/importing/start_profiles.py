@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.migration.starting.folder import TASK_FILES, ProjectFolder
 from factorywager.project.dotenv.syntax.loaders import ANY_MODE, LOADERS
-from factorywager.project.dotenv.usage.modes import TEST, find_modes, normalize_modes
+from factorywager.project.survey.scripts.modes import TEST, find_modes, normalize_modes
 
 if TYPE_CHECKING:
     from .planning import FolderPlan

@@ -9,6 +9,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from factorywager.errors import ConflictError, NotFoundError
+from factorywager.migration.init.declaration_drafts import DeclarationDrafts
+from factorywager.migration.init.initial import derive_subproject_service
 from factorywager.migration.project_services import ProjectServices
 from factorywager.model import __version__
 from factorywager.model.paths import identify_path
@@ -16,8 +18,6 @@ from factorywager.model.settings import DEFAULT_SERVICE
 from factorywager.project.location import may_have_project
 from factorywager.project.manifest.compiled import DotenvTable
 from factorywager.project.manifest_file import ManifestFile, find_manifest_in
-from factorywager.project.needs.declaration_drafts import DeclarationDrafts
-from factorywager.project.needs.initial import derive_subproject_service
 from factorywager.project.project import Project, load_project
 
 from .finding import can_manifest_cover, is_app

@@ -11,8 +11,11 @@ from factorywager.formats.structured.json_editing import append_value
 from factorywager.model.paths import format_path, identify_path
 from factorywager.model.plurals import join_with_and
 from factorywager.project.dotenv.syntax.loaders import TURBO
-from factorywager.project.dotenv.usage.source_files import read_source
-from factorywager.project.dotenv.usage.turbo_config import (
+from factorywager.project.location import is_within
+from factorywager.project.manifest.compiled import DotenvTable
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.survey.files import read_source
+from factorywager.project.survey.turbo_config import (
     CONFIG_NAMES,
     TurboConfig,
     TurboEntry,
@@ -21,9 +24,6 @@ from factorywager.project.dotenv.usage.turbo_config import (
     list_digest_places,
     list_missing_passes,
 )
-from factorywager.project.location import is_within
-from factorywager.project.manifest.compiled import DotenvTable
-from factorywager.project.manifest_file import ManifestChange
 from factorywager.system.files.reading import read_regular_file
 
 if TYPE_CHECKING:

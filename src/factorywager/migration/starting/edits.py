@@ -18,7 +18,7 @@ from factorywager.errors import CorruptError
 from factorywager.formats.compose import parse_services
 from factorywager.migration.unparsed import redact_secrets
 from factorywager.model.paths import format_path
-from factorywager.project.needs.env_reads.languages import is_compose
+from factorywager.project.survey.env_reads.languages import is_compose
 
 from . import files, passing
 from .folder import TASK_FILES, ProjectFolder

@@ -11,9 +11,8 @@ from typing import TYPE_CHECKING, Final
 from factorywager.errors import CorruptError
 from factorywager.formats.compose import ComposeService, list_values, parse_services
 from factorywager.model.paths import get_current_directory, identify_path
-
-from .usage.programs import read_certain_command, strip_launchers
-from .usage.source_files import read_source
+from factorywager.project.survey.files import read_source
+from factorywager.project.survey.scripts.programs import read_certain_command, strip_launchers
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout

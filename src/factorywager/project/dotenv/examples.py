@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
+from factorywager.project.survey.files import read_folder
 
 from .syntax.file_names import LOCAL_SUFFIX, find_file_mode, list_examples_of
-from .usage.source_files import read_folder
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from .usage.mode_files import list_sources
-from .usage.source_files import read_source, remove_comments
+from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.mode_files import list_sources
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout

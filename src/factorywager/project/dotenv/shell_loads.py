@@ -14,10 +14,9 @@ from typing import TYPE_CHECKING, Final
 from factorywager.model.home import user_home
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import format_path, get_current_directory, identify_path
-
-from .usage.modes import add_lifecycle_scripts, find_scripts
-from .usage.programs import find_runtime, is_tooling, strip_launchers
-from .usage.source_files import read_source, remove_comments
+from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.scripts.modes import add_lifecycle_scripts, find_scripts
+from factorywager.project.survey.scripts.programs import find_runtime, is_tooling, strip_launchers
 
 if TYPE_CHECKING:
     from .layout import DotenvFile, DotenvLayout
@@ -141,14 +140,14 @@ def may_load_base_files(layout: DotenvLayout, argv: Sequence[str], loader: str) 
 
 @lru_cache(maxsize=1)
 def _read_texts_with_dotenv(layout: DotenvLayout) -> list[str]:
-    from .usage.mode_files import list_sources
+    from factorywager.project.survey.mode_files import list_sources
 
     paths = list_sources(layout.table.directory, layout.search_root)
     return [remove_comments(text) for text in map(read_source, paths) if ".env" in text]
 
 
 def _may_load_profile(layout: DotenvLayout, text: str) -> bool:
-    from .usage.mode_files import is_mentioned
+    from factorywager.project.survey.mode_files import is_mentioned
 
     return any(os.path.basename(file.path) in text or is_mentioned(file.mode or "", text) for file in layout.selected)
 
@@ -210,7 +209,7 @@ def _list_started_scripts(_layout: DotenvLayout, argv: tuple[str, ...]) -> list[
     scripts = [Script("the command", "\n".join(argv) if "-c" in argv else " ".join(argv))]
     scripts += [Script("package.json", text) for text in find_scripts(add_lifecycle_scripts(argv), directory)]
     if os.path.basename(argv[0]) == "make":
-        from .usage.make_recipes import follow_goals, read_makefile
+        from factorywager.project.survey.tasks.make_recipes import follow_goals, read_makefile
 
         scripts += [Script("the makefile", line) for line in follow_goals(argv[1:], read_makefile(directory))]
 

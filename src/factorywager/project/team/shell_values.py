@@ -7,9 +7,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from factorywager.errors import BestPracticeWarning, FactoryWagerError, warn_and_continue
-from factorywager.project.dotenv.usage.modes import TEST, normalize_modes
 from factorywager.project.hints import format_project_command
 from factorywager.project.sources.team_precedence import replace_with_team_values
+from factorywager.project.survey.scripts.modes import TEST, normalize_modes
 
 from .copies import open_team_source, read_entries, wipe_entries
 from .entries import find_source, list_team_refs

@@ -19,6 +19,7 @@ from factorywager.addons.backup.timer_warnings import find_timer_warnings
 from factorywager.addons.diagnostics import doctor
 from factorywager.addons.diagnostics.start_hooks import check_start_hooks
 from factorywager.addons.scan.hook import find_hook_warnings
+from factorywager.cli.entries.naming import list_duplicate_spellings
 from factorywager.cli.options import DryRunOptions, flag
 from factorywager.cli.output import (
     BOLD,
@@ -32,7 +33,6 @@ from factorywager.cli.output import (
     rewrite_as_options,
 )
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import list_duplicate_spellings
 from factorywager.cli.session import Session
 from factorywager.errors import CorruptError, FactoryWagerError
 from factorywager.model.ref import describe_store, escape_text

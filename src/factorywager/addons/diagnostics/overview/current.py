@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from factorywager.cli.entries.hints import create_hint_builder
+from factorywager.cli.entries.labels import label_service
 from factorywager.cli.project import current
-from factorywager.cli.secrets.hints import create_hint_builder
-from factorywager.cli.secrets.labels import label_service
 
 from .builder import OverviewBuilder, OverviewScope
 

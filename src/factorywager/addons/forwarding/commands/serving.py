@@ -16,10 +16,10 @@ from factorywager.addons.forwarding.collect import (
 )
 from factorywager.addons.forwarding.responder import Responder
 from factorywager.addons.forwarding.snapshot import ForwardedSecrets
+from factorywager.cli.entries import naming
 from factorywager.cli.options import ScopedOptions, repeated
 from factorywager.cli.project import current
 from factorywager.cli.project.origin_warnings import report_origins
-from factorywager.cli.secrets import naming
 from factorywager.cli.session import Session
 from factorywager.errors import ArgumentValueError, NotFoundError, PlatformError
 from factorywager.model import Ref

@@ -12,8 +12,8 @@ from factorywager.addons.push.hosts.vercel import Vercel
 from factorywager.detection.tokens import identify_token
 from factorywager.errors import ArgumentValueError, NotFoundError
 from factorywager.model.paths import identify_path, make_relative_path
-from factorywager.project.dotenv.usage.modes import normalize_modes
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.survey.scripts.modes import normalize_modes
 from factorywager.records.pushes import PushRecord, PushTarget
 
 if TYPE_CHECKING:

@@ -8,8 +8,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import ArgumentValueError, ConflictError
-from factorywager.project.dotenv.usage.modes import normalize_modes
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.survey.scripts.modes import normalize_modes
 from factorywager.records.pushes import Destination
 
 from .host import Call, Changes, Host, Listing

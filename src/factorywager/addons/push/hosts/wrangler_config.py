@@ -13,8 +13,8 @@ from typing import Any, Final, NamedTuple
 
 from factorywager.errors import ArgumentValueError, CorruptError
 from factorywager.flow import Deadline
+from factorywager.migration.init.wrangler import parse_config
 from factorywager.model.paths import format_path, identify_path
-from factorywager.project.needs.wrangler import parse_config
 from factorywager.system.files.reading import FileKind, read_user_file
 
 ENVIRONMENT_VARIABLE: Final = "CLOUDFLARE_ENV"

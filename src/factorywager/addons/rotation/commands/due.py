@@ -12,10 +12,10 @@ from factorywager.addons.rotation.host_guard import HostInUseError
 from factorywager.addons.rotation.record import RotationRecord
 from factorywager.addons.rotation.schedule import ScheduledRotation
 from factorywager.addons.rotation.schedule import plan_rotations as planned
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.project import current
 from factorywager.cli.results import Result, Table
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.cli.times import format_iso, format_local
 from factorywager.errors import FactoryWagerError, NotFoundError

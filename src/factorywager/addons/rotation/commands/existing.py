@@ -6,10 +6,10 @@ from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, TypeAlias
 
 from factorywager.addons.rotation.copies import strip_profile
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import find_manifest, find_project, resolve_for_changing, select_writable_service
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.changes.team_changes import get_team_copy_updater
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_manifest, find_project, resolve_for_changing, select_writable_service
 from factorywager.errors import ConflictError, FactoryWagerError, NotFoundError
 from factorywager.model.plurals import format_count
 from factorywager.project.team.file import TeamFileIndex

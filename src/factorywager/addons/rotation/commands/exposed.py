@@ -9,10 +9,10 @@ import time
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
 
+from factorywager.cli.entries.hints import get_hint_builder
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import resolve_for_changing
 from factorywager.cli.results import Result, Table
-from factorywager.cli.secrets.hints import get_hint_builder
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import resolve_for_changing
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import CanceledError, FactoryWagerError
 from factorywager.model.plurals import format_count, join_first

@@ -13,8 +13,8 @@ from factorywager.addons.rotation.copies import read_text_values
 from factorywager.addons.rotation.exposure import describe_lost_access
 from factorywager.addons.rotation.record import list_unfinished
 from factorywager.addons.rotation.stray_values import StrayValues
-from factorywager.cli.secrets.hints import format_entry_command, get_hint_builder
-from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.entries.hints import format_entry_command, get_hint_builder
+from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.team.team import TeamOperations
 from factorywager.errors import ConflictError, FactoryWagerError
 from factorywager.matching.logins import contains_secret, list_contained_secrets

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from factorywager.addons.push.plan import PushRequest
 from factorywager.addons.push.sending import update_target
 from factorywager.addons.rotation.deployed_values import advise_skipped, find_deployed_values
+from factorywager.cli.entries.hints import get_hint_builder
+from factorywager.cli.entries.naming import find_project
 from factorywager.cli.project import current
-from factorywager.cli.secrets.hints import get_hint_builder
-from factorywager.cli.secrets.naming import find_project
 from factorywager.errors import CanceledError, FactoryWagerError, UnavailableError
 from factorywager.project.deployment.local_values import list_secret_inputs
 from factorywager.project.deployment.pushed_copies import locate_records, open_target_resolver

@@ -11,11 +11,11 @@ from factorywager.addons.rotation.drivers import ENGINES, detect_driver
 from factorywager.addons.rotation.record import UNTIL_DEPLOYED, RotationRecord
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.addons.rotation.schedule import plan_entry
+from factorywager.cli.entries.hints import format_entry_command, get_hint_builder
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import resolve_for_changing
 from factorywager.cli.project import current
 from factorywager.cli.secrets.declaration_rules import reject_path
-from factorywager.cli.secrets.hints import format_entry_command, get_hint_builder
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import resolve_for_changing
 from factorywager.cli.terminal.secret_input import read_secret
 from factorywager.detection.tokens import identify_token
 from factorywager.errors import AccessDeniedError, ConflictError

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from factorywager.addons.rotation.host_guard import HostGuard, join_labels
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.changes.team_changes import get_team_copy_updater
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
 from factorywager.errors import ConflictError
 from factorywager.model.ref import escape_text
 from factorywager.model.settings import Settings

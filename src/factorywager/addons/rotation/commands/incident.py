@@ -9,11 +9,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from factorywager.addons.rotation.checklist import Checklist, Step
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_declared_variable
 from factorywager.cli.project import current
 from factorywager.cli.results import Result, Table
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import find_declared_variable
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
 from factorywager.model.plurals import format_count

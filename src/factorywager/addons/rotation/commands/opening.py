@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from factorywager.addons.rotation.drivers import ENGINES, by_hand, make
 from factorywager.addons.rotation.rotations import Rotations
+from factorywager.cli.changes.team_changes import get_team_copy_updater
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_variable
 from factorywager.cli.project import current
 from factorywager.cli.secrets.declaration_rules import reject_path
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import find_variable
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
 from factorywager.cli.terminal.secret_input import read_secret
 from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref

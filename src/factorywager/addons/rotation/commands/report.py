@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, cast
 
 from factorywager.addons.rotation.copies import read_text_values
 from factorywager.addons.rotation.record import RotationRecord, describe_state
+from factorywager.cli.changes.team_changes import get_team_copy_updater
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.results import Result, Table
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.cli.times import format_iso_seconds, format_local
 from factorywager.errors import CorruptError, FactoryWagerError

@@ -12,13 +12,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from factorywager.addons.rotation.host_guard import Revocation
+from factorywager.cli.changes.team_changes import choose_session, get_team_copy_updater, get_team_session
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import resolve_for_changing
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, argument, flag, option
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import resolve_for_changing
-from factorywager.cli.secrets.team_changes import choose_session, get_team_copy_updater, get_team_session
 from factorywager.cli.session import Session
 from factorywager.errors import FactoryWagerError, InteractionRequiredError, NotFoundError
 from factorywager.operations import leaks

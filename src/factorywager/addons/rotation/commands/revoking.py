@@ -12,10 +12,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.addons.rotation import revocation
+from factorywager.cli.changes.team_changes import get_team_copy_updater
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.output import format_sentence
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
 from factorywager.detection.tokens import find_tokens
 from factorywager.errors import ConflictError, FactoryWagerError
 from factorywager.model import Secret

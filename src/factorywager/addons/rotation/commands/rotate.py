@@ -35,19 +35,19 @@ from factorywager.addons.rotation.host_guard import HostInUseError
 from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.addons.rotation.schedule import plan_rotations
 from factorywager.api import database
-from factorywager.cli.intent import Intent
-from factorywager.cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
-from factorywager.cli.project import current
-from factorywager.cli.results import Result
-from factorywager.cli.secrets.hints import format_entry_command, get_hint_builder
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import (
+from factorywager.cli.changes.team_changes import choose_session
+from factorywager.cli.entries.hints import format_entry_command, get_hint_builder
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import (
     find_named_declaration,
     find_project,
     list_declarations,
     resolve_for_changing,
 )
-from factorywager.cli.secrets.team_changes import choose_session
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.cli.times import parse_duration_option
 from factorywager.errors import ArgumentValueError, NotFoundError

@@ -6,11 +6,11 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 
 from factorywager.addons.rotation.record import list_unfinished
-from factorywager.cli.secrets.hints import get_hint_builder
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import find_project
-from factorywager.cli.secrets.remaining_values import make_reported_entries
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.changes.remaining_values import make_reported_entries
+from factorywager.cli.changes.team_changes import get_team_copy_updater
+from factorywager.cli.entries.hints import get_hint_builder
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_project
 from factorywager.errors import CanceledError, ConflictError, FactoryWagerError
 from factorywager.model import Ref, Secret
 from factorywager.model.operation import Verb

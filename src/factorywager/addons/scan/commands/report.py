@@ -30,10 +30,10 @@ from factorywager.addons.scan.stored_values import (
     UNREADABLE,
     SkippedEntry,
 )
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_manifest
 from factorywager.cli.results import Table
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import find_manifest
 from factorywager.model.plurals import format_count, join_first
 from factorywager.model.settings import FORWARDED_STORE
 from factorywager.model.shell import quote_argument

@@ -12,12 +12,12 @@ from factorywager.addons.sync.merging import PROTECTED, EntryChange, SyncAction,
 from factorywager.addons.sync.remote import SyncRemote, read_remotes, select_remote
 from factorywager.addons.sync.spellings import ProjectNames
 from factorywager.addons.sync.syncer import Syncer
+from factorywager.cli.entries.labels import label_service
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, ProjectOptions, flag, option, optional, repeated
 from factorywager.cli.output import write_stderr
 from factorywager.cli.project import current
 from factorywager.cli.results import Table
-from factorywager.cli.secrets.labels import label_service
 from factorywager.errors import ArgumentValueError, CanceledError, FactoryWagerError
 from factorywager.model.ref import escape_text
 from factorywager.project.team.copies import TeamCopies

@@ -22,10 +22,10 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from factorywager.cli.audit.display import is_routine, label_entries, label_program, label_reason
 from factorywager.cli.audit_log import follow_events, read_latest_events
+from factorywager.cli.entries.naming import match_name
 from factorywager.cli.options import CommonOptions, flag, option, optional
 from factorywager.cli.output import STDOUT
 from factorywager.cli.results import Result, Table
-from factorywager.cli.secrets.naming import match_name
 from factorywager.cli.session import Session
 from factorywager.cli.times import format_iso, format_local, parse_past_time
 from factorywager.errors import ArgumentValueError

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.naming import resolve_for_reading
 from factorywager.cli.history.versions import find_latest_two_versions, list_version_numbers
 from factorywager.cli.options import CommonOptions, argument, optional, parse_version_number
 from factorywager.cli.results import Result, Table
-from factorywager.cli.secrets.naming import resolve_for_reading
 from factorywager.cli.session import Session
 from factorywager.middleware.history.comparing import compare
 from factorywager.model import Ref, Secret

@@ -21,7 +21,7 @@ from factorywager.model.ref import variable_to_entry_name
 from factorywager.project.kinds.registry import TypeSpecificationError, parse_type
 from factorywager.project.manifest.tree import ManifestTree, parse_manifest
 from factorywager.project.manifest_file import find_nearest_manifest
-from factorywager.project.needs.env_reads.env_read import VARIABLE_NAME
+from factorywager.project.survey.env_reads.env_read import VARIABLE_NAME
 
 if TYPE_CHECKING:
     from factorywager.project.manifest_file import ManifestFile

@@ -8,9 +8,9 @@ from contextlib import suppress
 from glob import escape, glob
 from typing import TYPE_CHECKING, Final
 
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_manifest
 from factorywager.cli.project import current
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import find_manifest
 from factorywager.cli.secrets.purging import contains_value
 from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref

@@ -23,13 +23,13 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Literal
 
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_variable
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
 from factorywager.cli.output import STDOUT
 from factorywager.cli.results import Result, Table
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import find_variable
 from factorywager.cli.secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
 from factorywager.cli.secrets.purging import list_journal_kinds
 from factorywager.cli.session import Session

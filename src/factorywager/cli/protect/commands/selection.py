@@ -6,10 +6,10 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.hints import format_command
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import resolve_for_changing
 from factorywager.cli.project import current
-from factorywager.cli.secrets.hints import format_command
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import resolve_for_changing
 from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from factorywager.model import Ref
 from factorywager.model.ref import describe_store, is_reserved, looks_like_variable, variable_to_entry_name

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
+from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.labels import label_secret
 from factorywager.errors import PlatformError
 from factorywager.model.plurals import format_count
 from factorywager.stores.host_environment import detect_host_environments
@@ -27,7 +27,7 @@ _DEFAULT_CLEAR_DELAY: Final = 45  # as `pass` and `gopass`
 _COPY_TIMEOUT: Final = 10.0  # seconds until the value is on the clipboard; PowerShell takes some to start
 _DONE: Final = b"copied"  # `keeper.DONE`, whose import this process does not need
 _HELPER_SCRIPT: Final = (
-    "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.cli.secrets.clipboard.keeper import main; main()"
+    "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.system.clipboard.keeper import main; main()"
 )
 _TERMS_WITHOUT_CLIPBOARD: Final = ("", "dumb", "linux")  # values of TERM: terminals that have no clipboard
 
@@ -136,7 +136,7 @@ def _find_desktop_clipboard(environment: Mapping[str, str], *, in_wsl: bool) -> 
     if _is_installed("termux-clipboard-set", environment):
         return "termux"
     if sys.platform != "win32" and environment.get("WAYLAND_DISPLAY"):
-        from factorywager.cli.secrets.clipboard.wayland import supports_data_control
+        from factorywager.system.clipboard.wayland import supports_data_control
 
         if supports_data_control(environment):
             return "wayland"

@@ -15,19 +15,19 @@ import os
 from contextlib import closing
 from typing import TYPE_CHECKING
 
+from factorywager.cli.changes.app_variables import confirm_root_value
+from factorywager.cli.changes.remaining_values import warn_of_other_entry
 from factorywager.cli.disk_consent import confirm_disk
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import is_fixed_name, resolve_for_changing, resolve_for_storing
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import ConfirmedOptions, InternalOptions, argument, flag, parse_new_name
 from factorywager.cli.project.current import team_manifest
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.app_variables import confirm_root_value
 from factorywager.cli.secrets.declaration_rules import warn_of_invalid_value
 from factorywager.cli.secrets.deleting import describe_reach
 from factorywager.cli.secrets.editor import Editor
-from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.moving import EntryLocation, find_entry_info
-from factorywager.cli.secrets.naming import is_fixed_name, resolve_for_changing, resolve_for_storing
-from factorywager.cli.secrets.remaining_values import warn_of_other_entry
 from factorywager.cli.secrets.replacing import confirm_unsaved_version
 from factorywager.cli.session import Session
 from factorywager.errors import (
@@ -68,7 +68,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
     own_session = session
     has_team = team_manifest(session) is not None
     if has_team and session.in_project:
-        from factorywager.cli.secrets.team_changes import choose_session
+        from factorywager.cli.changes.team_changes import choose_session
 
         session = choose_session(session, options.name)
     ref = (resolve_for_changing if is_fixed_name(session, options.name) else resolve_for_storing)(session, options.name)

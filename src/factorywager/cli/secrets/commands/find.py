@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.naming import list_declarations
 from factorywager.cli.options import InternalOptions, argument
 from factorywager.cli.project import current
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import list_declarations
 from factorywager.cli.session import Session
 from factorywager.cli.times import format_iso
 from factorywager.errors import FactoryWagerError, NotFoundError

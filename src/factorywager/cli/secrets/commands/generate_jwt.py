@@ -8,10 +8,10 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
+from factorywager.cli.entries.naming import resolve_fixed_name
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, flag
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import resolve_fixed_name
 from factorywager.cli.secrets.replacing import confirm_unsaved_version
 from factorywager.cli.session import Session
 from factorywager.errors import ConflictError

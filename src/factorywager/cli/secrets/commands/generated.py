@@ -7,9 +7,9 @@ import string
 import warnings
 from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 
+from factorywager.cli.entries.naming import find_named_declaration
 from factorywager.cli.results import Result
 from factorywager.cli.secrets.first_line import has_several_lines, is_pass_entry, replace_first_line
-from factorywager.cli.secrets.naming import find_named_declaration
 from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
@@ -175,7 +175,7 @@ def _generate_for_declaration(session: Session, declaration: Declaration, recipe
         spec = {**_DEFAULT_RECIPE, "length": max(min(_DEFAULT_LENGTH, longest), declaration.min_length or 0)}
 
     def reject_command(argv: list[str]) -> NoReturn:
-        from factorywager.cli.secrets.hints import format_command
+        from factorywager.cli.entries.hints import format_command
 
         setup = format_command(session, "setup", declaration.variable)
         raise ArgumentValueError(

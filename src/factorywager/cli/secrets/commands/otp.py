@@ -10,9 +10,9 @@ import os
 import time
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.options import ClipboardOptions, argument
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.session import Session
 from factorywager.errors import CorruptError
 from factorywager.formats.password_managers.totp import MIN_SEED_LENGTH, Totp

@@ -11,15 +11,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from factorywager.cli.changes.reference_warnings import warn_of_referring_files
+from factorywager.cli.changes.remaining_values import warn_of_other_entry
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import resolve_for_changing
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import ConfirmedOptions, argument
 from factorywager.cli.results import Result
 from factorywager.cli.secrets.deleting import describe_reach, reject_empty_selection
-from factorywager.cli.secrets.labels import label_secret
-from factorywager.cli.secrets.naming import resolve_for_changing
 from factorywager.cli.secrets.purging import PURGE_LIMITATIONS, purge
-from factorywager.cli.secrets.reference_warnings import warn_of_referring_files
-from factorywager.cli.secrets.remaining_values import warn_of_other_entry
 from factorywager.cli.session import Session
 from factorywager.model.plurals import format_count
 from factorywager.model.ref import describe_store, escape_text

@@ -7,11 +7,23 @@ from __future__ import annotations
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
+from factorywager.cli.changes.reference_warnings import warn_of_referring_files
+from factorywager.cli.changes.remaining_values import make_reported_entries, make_reported_variables
+from factorywager.cli.entries.hints import format_entry_command
+from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import (
+    find_declared_variable,
+    find_entry,
+    find_first_existing,
+    find_project,
+    is_project_service,
+    list_candidates,
+    list_declarations,
+    resolve_for_storing,
+)
 from factorywager.cli.options import ConfirmedOptions, argument, option, optional, parse_new_name
 from factorywager.cli.project.current import team_manifest
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.hints import format_entry_command
-from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.moving import (
     EntryLocation,
     SourceEntry,
@@ -22,18 +34,6 @@ from factorywager.cli.secrets.moving import (
     remove_source,
     write_entry_copy,
 )
-from factorywager.cli.secrets.naming import (
-    find_declared_variable,
-    find_entry,
-    find_first_existing,
-    find_project,
-    is_project_service,
-    list_candidates,
-    list_declarations,
-    resolve_for_storing,
-)
-from factorywager.cli.secrets.reference_warnings import warn_of_referring_files
-from factorywager.cli.secrets.remaining_values import make_reported_entries, make_reported_variables
 from factorywager.errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError
 from factorywager.middleware.verbs.protecting import can_protect
 from factorywager.model import Ref, Secret
@@ -323,7 +323,7 @@ def _plan_transfer(
 def _warn_if_outdated(session: Session, ref: Ref) -> None:
     """Under its new name, nothing would show that the value is not the one that `run` has used."""
     if team_manifest(session) is not None:
-        from factorywager.cli.secrets.team_changes import find_outdated_copies
+        from factorywager.cli.changes.team_changes import find_outdated_copies
 
         if ref in find_outdated_copies(session, [ref]):
             session.output.warning(

@@ -16,9 +16,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.naming import resolve_for_changing
 from factorywager.cli.intent import Intent
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import resolve_for_changing
 from factorywager.cli.session import Session
 
 from .relocation import RelocationOptions, relocate_secret

@@ -5,14 +5,14 @@ from __future__ import annotations
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+from factorywager.cli.changes.remaining_values import is_place_of, make_reported_entries
+from factorywager.cli.changes.team_changes import find_outdated_copies, get_team_copy_updater
+from factorywager.cli.entries.hints import get_hint_builder
+from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.project import current
 from factorywager.cli.project.declaration_removal import plan_removal, require_only_in
 from factorywager.cli.project.unlinking import rename_links
-from factorywager.cli.secrets.hints import get_hint_builder
-from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.moving import EntryLocation
-from factorywager.cli.secrets.remaining_values import is_place_of, make_reported_entries
-from factorywager.cli.secrets.team_changes import find_outdated_copies, get_team_copy_updater
 from factorywager.errors import ConflictError, FactoryWagerError
 from factorywager.model import Ref
 from factorywager.model.paths import format_path

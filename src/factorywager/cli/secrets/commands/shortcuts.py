@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from factorywager.cli.secrets.naming import select_writable_service
+from factorywager.cli.entries.naming import select_writable_service
 from factorywager.model import standard_names
 
 if TYPE_CHECKING:

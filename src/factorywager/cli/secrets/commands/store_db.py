@@ -12,10 +12,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from factorywager.api import database
+from factorywager.cli.entries.naming import find_named_declaration
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import ConfirmedOptions, optional
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import find_named_declaration
 from factorywager.cli.session import Session
 from factorywager.cli.terminal.secret_input import read_secret
 from factorywager.errors import ArgumentValueError
@@ -71,7 +71,7 @@ def _read_credentials(session: Session, options: Options) -> database.DatabaseCr
 def _warn_if_run_ignores(session: Session) -> None:
     declaration = find_named_declaration(session, "DATABASE_PASSWORD")
     if declaration is not None and declaration.entry not in standard_names.DATABASE_ENTRIES:
-        from factorywager.cli.secrets.hints import format_command
+        from factorywager.cli.entries.hints import format_command
 
         command = format_command(session, "set", declaration.variable)
         session.output.warning(

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.naming import resolve_fixed_name
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import ConfirmedOptions, optional
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import resolve_fixed_name
 from factorywager.cli.session import Session
 from factorywager.model import standard_names
 

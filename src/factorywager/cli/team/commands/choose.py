@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.naming import list_candidates
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, argument
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import list_candidates
 from factorywager.cli.session import Session
 from factorywager.cli.team import current
 from factorywager.project.team.file import TeamFileIndex

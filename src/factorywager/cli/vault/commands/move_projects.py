@@ -7,8 +7,8 @@ from collections import Counter
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.naming import list_project_services
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.naming import list_project_services
 from factorywager.cli.vault.project_move import ProjectMove, describe_deletion
 from factorywager.cli.vault.vault import VaultOperations
 from factorywager.errors import ArgumentValueError, CanceledError, ConflictError, NotFoundError

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING
 
-from factorywager.cli.secrets.hints import get_hint_builder
+from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.cli.secrets.moving import (
     EntryLocation,
     copy_leak_records,

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from factorywager.errors import ConflictError
 from factorywager.formats.found import ValueOrigin
+from factorywager.migration.init.declarable import is_declarable
+from factorywager.migration.init.declaration_drafts import DeclarationDrafts
 from factorywager.migration.selection import list_sources
 from factorywager.model import Ref
 from factorywager.model.paths import identify_path
 from factorywager.project.manifest_file import ManifestChange, find_nearest_manifest
-from factorywager.project.needs.declarable import is_declarable
-from factorywager.project.needs.declaration_drafts import DeclarationDrafts
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.migration.commands.migrate import Options
+    from factorywager.migration.init.initial import InitialManifest
     from factorywager.migration.selection import ChosenValue
-    from factorywager.project.needs.initial import InitialManifest
     from factorywager.project.project import Project
     from factorywager.project.value_files import ValueFile
 

@@ -12,6 +12,8 @@ from factorywager.errors import ArgumentValueError, NotFoundError
 from factorywager.formats import dotenv
 from factorywager.migration.importing.file_profiles import format_listed_path
 from factorywager.migration.importing.finding import can_manifest_cover
+from factorywager.migration.init.declaration_drafts import DeclarationDrafts
+from factorywager.migration.init.initial import derive_subproject_service
 from factorywager.migration.project_services import ProjectServices, find_common_folder, is_settings_folder
 from factorywager.migration.selection import find_tool_service
 from factorywager.migration.starting.folder import TASK_FILES
@@ -22,8 +24,6 @@ from factorywager.project.dotenv.syntax.file_names import parse_mode, parse_prof
 from factorywager.project.dotenv.syntax.profile_names import mentions_deployment, suggest_deployment
 from factorywager.project.location import is_within, may_have_project
 from factorywager.project.manifest_file import find_manifest_in
-from factorywager.project.needs.declaration_drafts import DeclarationDrafts
-from factorywager.project.needs.initial import derive_subproject_service
 from factorywager.project.outcome import wipe_outcomes
 
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from factorywager.migration.plan import MigrationPlan
     from factorywager.project.value_files import ValueFile
 
-_WRANGLER_FILE: Final = ".dev.vars"  # see `project.needs.wrangler`
+_WRANGLER_FILE: Final = ".dev.vars"  # see `migration.init.wrangler`
 # The files that programs read by default.
 _DEFAULT_DOTENV_NAME: Final = re.compile(r"\.env(?:\.local|\.development(?:\.local)?)?")
 _MAX_LINES: Final = 5  # lines that are shown; --json has all of them

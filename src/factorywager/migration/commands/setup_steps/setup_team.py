@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from factorywager.cli.changes.team_changes import get_team_copy_updater
+from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.cli.output import write_stderr
 from factorywager.cli.project import current
 from factorywager.cli.project.unlinking import describe_removal, remove_links, rename_links
 from factorywager.cli.secrets.declaration_rules import find_value_problem
-from factorywager.cli.secrets.hints import get_hint_builder
-from factorywager.cli.secrets.team_changes import get_team_copy_updater
 from factorywager.cli.secrets.team_offer import ask_team_question
 from factorywager.errors import ConflictError, UnavailableError
 from factorywager.migration.commands.import_steps.import_prompts import confirm_step

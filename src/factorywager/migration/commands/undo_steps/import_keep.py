@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, Final
 
+from factorywager.cli.entries.labels import label_service
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.labels import label_service
 from factorywager.errors import ArgumentValueError, ConflictError, NotFoundError
 from factorywager.migration.checkout import find_checkout, list_worktrees, open_resolver
 from factorywager.migration.commands.import_steps.import_report import format_summary

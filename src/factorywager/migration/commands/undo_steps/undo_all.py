@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from factorywager.cli.secrets.team_changes import find_outdated_copies
+from factorywager.cli.changes.team_changes import find_outdated_copies
 from factorywager.cli.terminal import progress as line
 from factorywager.errors import FactoryWagerError
 from factorywager.migration.checkout import Checkout, find_checkout

@@ -6,10 +6,10 @@ import os
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
+from factorywager.cli.entries.hints import get_hint_builder
+from factorywager.cli.entries.naming import find_variable
 from factorywager.cli.output import STDOUT, adapt_program_name, fit_line
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.hints import get_hint_builder
-from factorywager.cli.secrets.naming import find_variable
 from factorywager.migration.merging_edits import list_commented
 from factorywager.model import Ref
 from factorywager.model.paths import format_path, identify_path

@@ -10,9 +10,9 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from factorywager.project.dotenv.usage.modes import read_package
-from factorywager.project.dotenv.usage.programs import may_start
 from factorywager.project.dotenv.values import list_used_variables
+from factorywager.project.survey.scripts.modes import read_package
+from factorywager.project.survey.scripts.programs import may_start
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.forms import find_reference_obstacle, is_store_first
-from factorywager.project.dotenv.usage.defaults import find_default_files_by_name
+from factorywager.project.survey.defaults import find_default_files_by_name
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout

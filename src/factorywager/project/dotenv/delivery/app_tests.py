@@ -6,8 +6,8 @@ import os
 from typing import TYPE_CHECKING
 
 from factorywager.project.dotenv.layout import DotenvLayout
-from factorywager.project.dotenv.usage.tested_apps import find_app, list_app_test_files
 from factorywager.project.manifest.compiled import DotenvTable
+from factorywager.project.survey.scripts.tested_apps import find_app, list_app_test_files
 
 from .routing import describe_withheld
 

@@ -9,9 +9,9 @@ from factorywager.project.dotenv.checks.dollars import list_cutting_loaders
 from factorywager.project.dotenv.checks.refusals import refuse_cut_value
 from factorywager.project.dotenv.forms import keeps_dollar
 from factorywager.project.dotenv.grouping import state_fact
-from factorywager.project.dotenv.usage.modes import TEST
-from factorywager.project.dotenv.usage.programs import is_tooling
 from factorywager.project.dotenv.values import needs_escapes
+from factorywager.project.survey.scripts.modes import TEST
+from factorywager.project.survey.scripts.programs import is_tooling
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.preload import add_preloads
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from factorywager.project.dotenv.usage.recorded_loaders import PROCFILE_LOADERS
+from factorywager.project.survey.recorded_loaders import PROCFILE_LOADERS
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, parse_mode
 from factorywager.project.dotenv.syntax.loaders import PYTHON
-from factorywager.project.dotenv.usage.modes import TEST, normalize_modes
+from factorywager.project.survey.scripts.modes import TEST, normalize_modes
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout

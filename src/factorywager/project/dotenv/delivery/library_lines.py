@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.reference import is_reference
 from factorywager.project.dotenv.syntax.loaders import PYTHON
-from factorywager.project.dotenv.usage.modes import TEST
 from factorywager.project.dotenv.values import list_used_variables
+from factorywager.project.survey.scripts.modes import TEST
 
 from .library_files import is_for, list_stronger_files, list_weaker_files, yields_to_local
 from .line_reader import LineReader

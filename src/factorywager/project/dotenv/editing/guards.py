@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import GUARD, GUARD_VARIABLE
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from factorywager.project.dotenv.usage.source_files import YAML_SUFFIXES, read_source
+from factorywager.project.survey.files import YAML_SUFFIXES, read_source
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -25,7 +25,7 @@ GUARD_EFFECT: Final = "every Compose command now needs `fw run`, also `ps`, `log
 
 def find_names_to_guard(path: str, loaders: Collection[str]) -> set[str]:
     """The variables of a dotenv file that a Compose file beside it gives a default, if Compose is its only loader."""
-    from factorywager.project.dotenv.usage.defaults import find_defaults
+    from factorywager.project.survey.defaults import find_defaults
 
     folder, name = os.path.split(path)
     names: set[str] = set()

@@ -1,0 +1,143 @@
+"""The part of `after_change` for deleted values: report what `run` does without them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Final
+
+from factorywager.cli.entries import naming
+from factorywager.cli.entries.hints import get_hint_builder
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.model.settings import Settings
+from factorywager.project.inventory import take_inventory
+
+from .remaining_values import (
+    advise_removal,
+    is_place_of,
+    make_reported_entries,
+    make_reported_variables,
+    may_supply,
+)
+
+if TYPE_CHECKING:
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.inventory import ValueLocation
+    from factorywager.project.project import Project
+
+# The kinds of places that are listed only if they have a value.
+_KINDS_WITH_VALUES: Final = ("store", "dotenv", "file", "env")
+
+
+def check_deleted(session: Session, project: Project, variables: Mapping[str, Ref]) -> None:
+    """Warn of each variable that still has a value elsewhere, or without which `run` fails.
+
+    An optional variable that has no value left loses its line, and so does one that the profile now inherits.
+
+    Args:
+        variables: the entries that were deleted.
+    """
+    reported = session.get_cached(make_reported_variables)
+    names = [name for name in variables if name not in reported]
+    if not names:
+        return
+
+    is_undeclared = session.intent.undeclares
+    with (
+        closing(current.create_resolver(session, project)) as resolver,
+        closing(session.run(take_inventory(resolver, names, everywhere=is_undeclared))) as inventory,
+    ):
+        for name in names:
+            ref = variables[name]
+            # A dry run still finds the entry.
+            places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
+            places = [place for place in places if place.resolver.project.directory == project.directory]
+            if not session.intent.is_cleanup:
+                _warn_of_remaining_values(session, project, name, places)
+            if is_undeclared:
+                continue
+
+            possible = list(filter(may_supply, places))  # one that cannot be read may have a value
+            remaining = [place for place in possible if place.error is None]
+            layout = resolver.dotenv.layout_by_variable.get(name)
+            if not remaining and project.manifest.requires(project.manifest.declarations[name]):
+                _warn_of_required(session, name, ref)
+            elif all(_is_inherited(project, place) for place in possible):
+                _unlink(session, layout, name)  # without a value, a reference would give the app an empty one
+
+
+def warn_if_required(session: Session, ref: Ref) -> None:
+    """After `team push --prune`, warn if `run` fails now. The lines stay, because `sync --undo` would not add them."""
+    project = naming.find_project(session, ref.service)
+    if project is None:
+        return
+    declarations = filter(project.manifest.requires, naming.list_declarations(session, ref))
+    names = [declaration.variable for declaration in declarations]
+    with (
+        suppress(FactoryWagerError),  # the deletion itself has succeeded
+        closing(current.create_resolver(session, project)) as resolver,
+        closing(session.run(take_inventory(resolver, names, everywhere=False))) as inventory,
+    ):
+        for name in names:
+            if not any(map(may_supply, inventory.list_places(name))):
+                _warn_of_required(session, name, ref)
+
+
+def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:
+    """Remove the lines that stood for these entries, if the manifest no longer declares their variables."""
+    manifest = project.manifest
+    if not manifest.dotenvs or manifest.has_selected_profile:
+        return
+    deleted = {variable_to_entry_name(ref.name) for ref in refs if ref.service == manifest.service}
+    with closing(current.create_resolver(session, project)) as resolver:
+        layout = resolver.dotenv.layouts[-1]
+        names = [line.name for line in resolver.dotenv.list_undeclared(layout)]
+    for name in names:
+        if variable_to_entry_name(name) in deleted:
+            _unlink(session, layout, name)
+
+
+def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
+    if layout is not None:
+        from factorywager.cli.project.unlinking import describe_removal, remove_links
+
+        if files := remove_links(session, layout, name):
+            session.output.note(describe_removal(session, name, files))
+
+
+def _warn_of_remaining_values(session: Session, project: Project, name: str, places: Sequence[ValueLocation]) -> None:
+    """Name the place that `run` uses next, or every place if the variable is leaving the manifest."""
+    places = sorted(places, key=lambda place: not place.is_used)  # the team's value wins over an inherited one
+    places = [place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES]
+    to_report = places if session.intent.undeclares else places[:1]
+    for place in to_report:
+        _warn_of_remaining_value(session, project, name, place)
+
+
+def _warn_of_remaining_value(session: Session, project: Project, name: str, place: ValueLocation) -> None:
+    if place.error is not None:
+        session.output.warning(f"could not check whether {name} has a value elsewhere: {place.error.message}")
+    elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
+        where, advice = advise_removal(session, place)
+        if place.ref and place.operations and place.operations.name == "team":
+            from .team_changes import find_push_obstacle
+
+            advice = find_push_obstacle(session, place.ref, in_team=True) or f"{advice} for everybody"
+        inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
+        session.output.warning(f"{name} still has a value in {where}{inherited}; {advice}")
+
+
+def _is_inherited(project: Project, place: ValueLocation) -> bool:
+    return place.ref is not None and project.manifest.select_service(place.ref.service) != place.ref.service
+
+
+def _warn_of_required(session: Session, name: str, ref: Ref) -> None:
+    is_here = naming.find_declared_variable(session, ref) == name
+    store = Settings.current().store if session.store == "team" else None  # the user's own copy must go too
+    command = get_hint_builder(session).format_command("delete", name, "--undeclare", store=store)
+    advice = f"run `{command}`" if is_here else "remove its declaration"
+    session.output.warning(f"the manifest still requires {name}; if you no longer need it, {advice}")

@@ -1,0 +1,1 @@
+"""Which entry a name means, and how messages and hints name it. Start at `naming`."""

@@ -1,0 +1,79 @@
+"""Find the files that Nx and Parcel load. Both expand a file without the environment, where a reference is empty.
+
+Parcel always does. Nx does before a task, to unset each variable of the root's files that still has the file's value.
+A variable that it cannot match wins over a project's own ``.env`` and ``.env.test``.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Final
+
+from factorywager.project.dotenv.syntax.lines import index_lines
+from factorywager.project.dotenv.syntax.loaders import LOADERS
+from factorywager.project.location import is_within
+from factorywager.project.survey.tree import LoaderUse, RepositoryTree, join_paths, match_path
+
+from .code import MODE_FILES, STANDARD_FILES
+from .dependencies import PackageManifest
+from .tools import NX, PARCEL
+
+_NX_CONFIG: Final = LOADERS["nx"].listed_file
+_NX_FILES: Final = (*MODE_FILES, ".*.env")
+_NX_ROOT_FILES: Final = (".env", ".env.local", ".local.env")
+_NX_PROJECT_FILES: Final = frozenset({"project.json", "package.json"})
+
+_LOCK_FILES: Final = frozenset({"yarn.lock", "package-lock.json", "pnpm-lock.yaml"})
+
+
+def find_nx_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
+    """Yield a use for the root of each workspace, and for each of its projects."""
+    configs = [os.path.join(folder, _NX_CONFIG) for folder, names in tree.folders.items() if _NX_CONFIG in names]
+    for evidence in configs or [package.path for package in packages if "nx" in package.dependencies]:
+        root = os.path.dirname(evidence)
+        root_patterns = join_paths(root, _NX_FILES)
+
+        project_patterns: list[str] = []
+        for folder, names in tree.folders.items():
+            if folder != root and is_within(folder, root) and not _NX_PROJECT_FILES.isdisjoint(names):
+                project_patterns += join_paths(folder, _NX_FILES)
+                yield _make_project_use(tree, folder, evidence)
+
+        first_files = join_paths(root, _NX_ROOT_FILES)
+        task_files = set(_list_files(tree, [*root_patterns, *project_patterns])).difference(first_files)
+        overridden = _read_names(tree, first_files) & _read_names(tree, task_files)
+        yield LoaderUse("nx", evidence, root_patterns, needed_lines=overridden, tool=NX)
+
+
+def _make_project_use(tree: RepositoryTree, folder: str, evidence: str) -> LoaderUse:
+    """A project's own loader serves Nx too, unless a line has ``\\$``, from which only Nx removes the backslash."""
+    patterns = join_paths(folder, _NX_FILES)
+    has_escape = any("\\$" in tree.read_text(path) for path in _list_files(tree, patterns))
+    return LoaderUse("dotenv-expand-modes", evidence, patterns, is_guess=not has_escape, tool=NX)
+
+
+def find_parcel_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
+    """Yield a use for each package with Parcel, and for its root: the folder with a lock file, or the repository."""
+    for package in packages:
+        if "parcel" not in package.dependencies:
+            continue
+        parents = tree.list_parents(package.folder)
+        locked = (folder for folder in parents if not _LOCK_FILES.isdisjoint(tree.folders.get(folder, ())))
+        root = next(locked, tree.top)
+        for folder in dict.fromkeys((package.folder, root)):
+            paths = join_paths(folder, STANDARD_FILES)
+            counts = Counter(name for path in paths for name in _read_names(tree, [path]))
+            overridden = frozenset(name for name, count in counts.items() if count > 1)
+            yield LoaderUse("parcel", package.path, paths, needed_lines=overridden, tool=PARCEL)
+
+
+def _list_files(tree: RepositoryTree, patterns: Sequence[str]) -> Iterator[str]:
+    for pattern in patterns:
+        folder = os.path.dirname(pattern)
+        yield from (path for path in join_paths(folder, tree.folders[folder]) if match_path(path, pattern))
+
+
+def _read_names(tree: RepositoryTree, paths: Collection[str]) -> frozenset[str]:
+    return frozenset(name for path in paths for name in index_lines(tree.read_text(path)))

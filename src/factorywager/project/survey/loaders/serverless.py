@@ -1,0 +1,172 @@
+"""Find the files that serverless-dotenv-plugin loads, and the loaders that it behaves like.
+
+The plugin gives functions only the names that a dotenv file sets.  So a secret needs a reference, unless the
+service's configuration passes it on by itself, or keeps it from the functions.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+from factorywager.errors import CorruptError
+from factorywager.formats.classification import find_suspicion
+from factorywager.formats.compose import list_values
+from factorywager.formats.structured.yaml_tree import read_documents
+from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines
+from factorywager.project.survey.files import remove_comments
+from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path
+
+from .code import MODE_FILES
+from .dependencies import SERVERLESS_PLUGIN, PackageManifest
+from .tools import Tool
+
+_DATA_FILES: Final = ("serverless.yml", "serverless.yaml", "serverless.json")
+_CONFIG_FILES: Final = frozenset({*_DATA_FILES, "serverless.ts", "serverless.js", "serverless.cjs", "serverless.mjs"})
+_DOLLAR: Final = Caveat(
+    f"{SERVERLESS_PLUGIN} may alter a $ in a stored value; use a value without $, or add `--except NAME`",
+    "obstacle",
+    r"\w+=.*\$",
+)
+_LINK: Final = re.compile(r"\$\{(?:self|file\((?P<file>[\w./-]+\.(?:ya?ml|json))\)):?(?P<keys>[\w.-]*)\}")
+_MAX_STEPS: Final = 50  # keys and links in one lookup, because links can form a cycle
+# In a configuration that is code: the provider's `environment`, whose values may have one level of braces.
+_PROVIDER_ENVIRONMENT: Final = re.compile(
+    r"(?s)\bprovider: *\{(?:(?!\bfunctions\b).){0,5000}?\benvironment: *\{((?>[^{}]|\{[^{}]*\})*+)\}"
+)
+
+
+def find_serverless_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
+    """Yield the uses of each service that may have the plugin."""
+    dependents = {package.folder: package.path for package in packages if SERVERLESS_PLUGIN in package.dependencies}
+    for folder, names in tree.folders.items():
+        configs = join_paths(folder, sorted(_CONFIG_FILES.intersection(names)))
+        if not configs and folder in dependents:  # the configuration has another name
+            yield from _find_uses(tree, _Service(tree, dependents[folder], ""))
+        for path in configs:
+            service = _Service(tree, path, tree.read_text(path))
+            if service.has_plugin(is_installed=bool(dependents)):
+                yield from _find_uses(tree, service)
+
+
+def _find_uses(tree: RepositoryTree, service: _Service) -> Iterator[LoaderUse]:
+    patterns = service.list_dotenv_files()
+    lines = list(_read_lines(tree, patterns))
+    secrets = list(filter(_is_secret, lines))
+    needed = frozenset(line.name for line in lines if service.needs_line(line.name))
+    expanding = "dotenv-expand" if service.expands else "dotenv"
+    use = LoaderUse(expanding, service.path, patterns, tool=Tool(SERVERLESS_PLUGIN))
+
+    # A project without secrets gets them later, from `fw set`.
+    if any(line.name in needed for line in secrets or lines):
+        yield use._replace(loader="dotenv-parse")
+        yield use._replace(caveat=_DOLLAR if service.expands else None)
+        return
+    # What the plugin makes of a $ must not stop the import of a secret that only other programs use.
+    if any("$" in line.text and not service.reads(line.name) for line in secrets):
+        use = use._replace(loader="dotenv")
+    yield use._replace(needed_lines=needed)
+
+
+def _read_lines(tree: RepositoryTree, patterns: Sequence[str]) -> Iterator[DotenvLine]:
+    for path in tree.dotenv_files:
+        if any(match_path(path, pattern) for pattern in patterns):
+            yield from index_lines(tree.read_text(path)).values()
+
+
+def _is_secret(line: DotenvLine) -> bool:
+    return line.refers_to_store or find_suspicion(line.name, line.without_any_quotes) is not None
+
+
+class _Service:
+    """The configuration of one service.  Where it is not understood, the plugin's defaults count."""
+
+    def __init__(self, tree: RepositoryTree, path: str, text: str) -> None:
+        self._tree = tree
+        self.path = path
+        self._text = remove_comments(text)
+        self._document = _parse_document(path, text) if path.endswith(_DATA_FILES) else {}
+        self._included: dict[str, Mapping[str, Any]] = {}  # by path
+        self._options = _get_table(self._document, "custom", "dotenv")
+        self.expands = self._options.get("variableExpansion") != "false"
+
+    def has_plugin(self, *, is_installed: bool) -> bool:
+        """Whether the service lists the plugin, or takes its list from another file."""
+        if SERVERLESS_PLUGIN in self._text:
+            return True
+        is_list_known = bool(self._document) and "${" not in str(self._document.get("plugins"))
+        return is_installed and not is_list_known
+
+    def list_dotenv_files(self) -> tuple[str, ...]:
+        """Return `LoaderUse.paths`."""
+        base = self._options.get("basePath") or ""
+        names = list_values(self._options, "path") or [f"{base}{name}" for name in MODE_FILES]
+        return join_paths(os.path.dirname(self.path), (re.sub(r"\$\{.*\}", "*", str(name)) for name in names))
+
+    def reads(self, name: str) -> bool:
+        """Whether the configuration takes a variable from the environment."""
+        return _reads_variable(self._text, name) or self._passes(name)
+
+    def needs_line(self, name: str) -> bool:
+        """Whether a function gets a variable only if a dotenv file has a line for it."""
+        included = self._options.get("include")
+        if isinstance(included, list) and name not in included:
+            return False
+        if included in (None, "*") and name in list_values(self._options, "exclude"):  # `include` wins
+            return False
+        return not self._passes(name)
+
+    def _passes(self, name: str) -> bool:
+        """Whether the configuration itself gives every function a variable from the environment."""
+        environment = _PROVIDER_ENVIRONMENT.search(self._text)
+        if environment and not self._document:  # the configuration is code
+            values = re.findall(rf"\b{re.escape(name)}['\"]?:([^,\n]*)", environment[1])
+            return _reads_variable(" ".join(values), name)
+        if _reads_variable(self._look_up(self._document, ["provider", "environment", name]), name):
+            return True
+        functions = _get_table(self._look_up(self._document, ["functions"])).values()
+        values = [self._look_up(function, ["environment", name]) for function in functions]
+        return bool(values) and all(_reads_variable(value, name) for value in values)
+
+    def _look_up(self, node: object, keys: Sequence[str]) -> object:
+        """Return what is under these keys, following ``${self:…}`` and ``${file(…)}``; ``None`` if that is unknown."""
+        pending = list(keys)
+        for _ in range(_MAX_STEPS):
+            link = _LINK.fullmatch(node) if isinstance(node, str) else None
+            if link:
+                node = self._read_included(link["file"]) if link["file"] else self._document
+                pending = re.findall(r"[^.]+", link["keys"]) + pending
+            elif pending:
+                node = _get_table(node).get(pending.pop(0))
+            else:
+                return node
+        return None
+
+    def _read_included(self, name: str) -> Mapping[str, Any]:
+        path = os.path.normpath(os.path.join(os.path.dirname(self.path), name))
+        folder, file = os.path.split(path)
+        if file not in self._tree.folders.get(folder, ()):  # it is missing, or outside the repository
+            return {}
+        if path not in self._included:
+            self._included[path] = _parse_document(path, self._tree.read_text(path))
+        return self._included[path]
+
+
+def _parse_document(path: str, text: str) -> Mapping[str, Any]:
+    with suppress(CorruptError, IndexError):  # Serverless reports an invalid or empty file
+        return _get_table(read_documents(text, path)[0])
+    return {}
+
+
+def _reads_variable(value: object, name: str) -> bool:
+    return re.search(rf"\benv[:.] *{re.escape(name)}\b", str(value)) is not None
+
+
+def _get_table(node: object, *keys: str) -> Mapping[str, Any]:
+    """Return the mapping under these keys; an empty one if something else is there."""
+    for key in keys:
+        node = node.get(key) if isinstance(node, dict) else None
+    return node if isinstance(node, dict) else {}

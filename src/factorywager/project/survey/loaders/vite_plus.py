@@ -1,0 +1,162 @@
+"""Find the files that the cached tasks of Vite+ load. Such a task gets only the variables that it lists."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+from typing import Final, NamedTuple
+
+from factorywager.project.dotenv.syntax.lines import get_reference_variable, index_lines, make_reference
+from factorywager.project.location import is_within
+from factorywager.project.survey.scripts.modes import find_scripts
+from factorywager.project.survey.scripts.programs import find_runtime
+from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path
+
+from .code import LANGUAGES
+from .commands import find_command_uses
+from .dependencies import PackageManifest
+from .paths import strip_comments
+
+_STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
+_PASSED_TO_ALL: Final = ("NEXT_*", "VERCEL_*")  # docs/config/run.md of vite-plus
+_CACHED_CALL: Final = r"\bvp run(?: -\S+)* --cache(?: -\S+)* (\w\S*)"
+_REMEDY: Final = "set `cache: false` or remove `--cache` there, or list it and `FW_*` in the task's `cache.env`"
+_FACT: Final = "a task that Vite+ caches ({evidence}) gets only the variables that it lists"
+_UNLISTED: Final = Caveat(f"{_FACT}; {_REMEDY}", loss=f"{_FACT}; {_REMEDY}, and import again")
+_UNLISTED_REFERENCE: Final = Caveat(f"{_FACT}; {_REMEDY}", "obstacle")
+
+
+class _Task(NamedTuple):
+    """A cached command, and the patterns of the variables that it gets."""
+
+    config: str
+    folder: str
+    command: str
+    patterns: Sequence[str] = _PASSED_TO_ALL
+
+    def gets(self, variable: str) -> bool:
+        """Whether the variable passes the filter."""
+        is_excluded = any(fnmatchcase(f"!{variable}", pattern) for pattern in self.patterns if pattern.startswith("!"))
+        return not is_excluded and any(fnmatchcase(variable, pattern) for pattern in self.patterns)
+
+
+def find_vite_plus_uses(
+    tree: RepositoryTree, packages: Sequence[PackageManifest], others: Sequence[LoaderUse]
+) -> Iterator[LoaderUse]:
+    """Yield the loaders that the tasks start, and a caveat for each secret that a cached one would lose.
+
+    Args:
+        others: the uses in code, and those of frameworks.
+    """
+    if not any("vite-plus" in package.dependencies for package in packages):
+        return
+    for task, is_cached in [*_list_tasks(tree, packages), *_list_cached_calls(packages)]:
+        started = list(find_command_uses(tree, task.config, task.command, [task.folder]))
+        yield from started
+        if is_cached:
+            for use in [*started, *(use for use in others if _may_run(tree, task, use))]:
+                yield from _list_caveats(tree, task, use)
+
+
+def _list_tasks(tree: RepositoryTree, packages: Sequence[PackageManifest]) -> Iterator[tuple[_Task, bool]]:
+    """Yield each task, and whether it is cached. The workspace's root sets the default, and comes first."""
+    defaults: dict[str, str] = {}
+    for folder, names in tree.folders.items():
+        for config in join_paths(folder, [name for name in names if name.startswith("vite.config.")]):
+            run = _read_run_table(tree.read_text(config))
+            defaults[folder] = run.get("cache", "")
+            default = next(filter(None, map(defaults.get, tree.list_parents(folder))), "")
+            by_kind = _read_object(default)
+
+            for text in _read_object(run.get("tasks", "")).values():
+                options = _read_object(text) or {"command": text}
+                is_off = "false" in (options.get("cache"), by_kind.get("tasks", default))
+                yield _make_task(config, options), not is_off
+
+            if by_kind.get("scripts", default) == "true":
+                members = [package for package in packages if is_within(package.folder, folder)]
+                yield from ((_Task(config, app.folder, script), True) for app in members for script in app.scripts)
+
+
+def _list_cached_calls(packages: Sequence[PackageManifest]) -> Iterator[tuple[_Task, bool]]:
+    """Like `_list_tasks`, for the scripts that another one starts with ``vp run --cache``."""
+    for package in packages:
+        names = re.findall(_CACHED_CALL, "\n".join(package.scripts))
+        for script in find_scripts(["npm", *names], package.folder):
+            yield _Task(package.path, package.folder, script), True
+
+
+def _make_task(config: str, options: Mapping[str, str]) -> _Task:
+    folder = os.path.normpath(os.path.join(os.path.dirname(config), *_list_strings(options.get("cwd", ""))))
+    command = " && ".join(_list_strings(options.get("command", "")))
+    scripts = find_scripts(command.split(), folder)
+
+    # Version 1 has moved the lists into `cache`.
+    lists = {**options, **_read_object(options.get("cache", ""))}
+    patterns = _list_strings(lists.get("env", "") + lists.get("untrackedEnv", ""))
+    return _Task(config, folder, " && ".join([command, *scripts]), [*_PASSED_TO_ALL, *patterns])
+
+
+def _may_run(tree: RepositoryTree, task: _Task, use: LoaderUse) -> bool:
+    """Whether a task starts a framework, or code that may call a loader. Vite asks Vite+ for its variables."""
+    is_nearby = tree.find_project(os.path.dirname(use.evidence)) == tree.find_project(task.folder)
+    if use.loader in ("", "vite") or not is_nearby:
+        return False
+    words = task.command.split()
+    if use.evidence.rpartition(".")[2] not in LANGUAGES:
+        return use.tool is not None and use.tool.title.lower().removesuffix(".js") in words
+    if not any(map(find_runtime, words)) and "vp test" not in task.command:
+        return False
+
+    # A script that imports none of the project's files calls only its own loader.
+    scripts = [path for path in join_paths(task.folder, words) if path.rpartition(".")[2] in LANGUAGES]
+    texts = map(tree.read_text, scripts)
+    stands_alone = bool(scripts) and all(text and not re.search(r"""["'](?:\.\.?/|@/|~/|#)""", text) for text in texts)
+    return use.evidence in scripts or not stands_alone
+
+
+def _list_caveats(tree: RepositoryTree, task: _Task, use: LoaderUse) -> Iterator[LoaderUse]:
+    for path in tree.dotenv_files:
+        if not any(match_path(path, pattern) for pattern in use.paths):
+            continue
+        names = index_lines(tree.read_text(path))
+        unlisted = frozenset(name for name in names if not task.gets(name))
+        if unlisted:
+            yield LoaderUse("", task.config, (path,), _UNLISTED._replace(variables=unlisted))
+
+        # A reference takes its value from a variable of ours.
+        references = {name: make_reference(name, turbo=False) for name in names if name not in unlisted}
+        unserved = [name for name, text in references.items() if not task.gets(get_reference_variable(text))]
+        if unserved:
+            caveat = _UNLISTED_REFERENCE._replace(reference_pattern="|".join(f"{name}=" for name in unserved))
+            yield use._replace(evidence=task.config, paths=(path,), caveat=caveat)
+
+
+def _read_run_table(source: str) -> dict[str, str]:
+    text = strip_comments(source)
+    start = re.search(r"""\brun["']?\s*:\s*(?=\{)""", text)
+    return _read_object(text[start.end() :]) if start else {}
+
+
+def _read_object(text: str) -> dict[str, str]:
+    """Return the source of each value in the JavaScript object that a text starts with."""
+    values: dict[str, str] = {}
+    if not text.startswith("{"):
+        return values
+    depth = 0
+    start = 1
+    for token in re.finditer(rf"{_STRING}|[][(){{}},]", text):
+        depth += (token[0] in "([{") - (token[0] in ")]}")
+        if depth == 0 or (depth == 1 and token[0] == ","):
+            if entry := re.match(rf"(?s)\s*({_STRING}|\w+)\s*:(.*)", text[start : token.start()]):
+                values[entry[1].strip("\"'")] = entry[2].strip()
+            start = token.end()
+        if depth == 0:
+            break
+    return values
+
+
+def _list_strings(text: str) -> list[str]:
+    return [string[1:-1] for string in re.findall(_STRING, text)]

@@ -1,0 +1,107 @@
+"""Convert between the rows of `LOADERS` and the names in a manifest's ``[dotenv]`` table.
+
+Up to 1.8.5, some tools were recorded under the name of a similar loader. The files nearby tell which one is meant.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Final
+
+from factorywager.project.dotenv.syntax.loaders import LOADERS, DotenvLoader
+from factorywager.project.location import is_within
+
+from .files import read_folder, read_source, remove_comments
+
+if TYPE_CHECKING:
+    from factorywager.project.manifest.compiled import DotenvTable
+
+PROCFILE_COMMAND: Final = r"\b(?:(foreman|honcho|overmind|goreman|nf)\b.* (?:start|run|s)\b|(heroku) local).*"
+PROCFILE_LOADERS: Final = {
+    "foreman": "foreman",
+    "honcho": "honcho",
+    "overmind": "procfile",
+    "goreman": "procfile",
+    "nf": "node-foreman",
+    "heroku": "node-foreman",
+}
+"""The row of each program in `PROCFILE_COMMAND`."""
+
+_OTHER_RUNNERS: Final = ("honcho", "overmind", "goreman", "nf ", "heroku local")
+_PYTHON_FILES: Final = ("requirements", "pyproject.toml", "Pipfile", "setup.")
+_SCRIPTS: Final = ("akefile", "ustfile", ".sh", "package.json")
+_SCRIPT_FOLDERS: Final = ("bin", "scripts", "requirements")
+
+
+def read_loaders(table: DotenvTable, top: str) -> list[DotenvLoader]:
+    """Return the rows that a table means, without its task runners. No folder above ``top`` is searched."""
+    listed = {row.earlier_name: row.name for row in LOADERS.values() if row.listed_file in table.others}
+    names = [listed.get(name) or _identify_tool(name, table, top) for name in table.loaders]
+    return [LOADERS[name] for name in dict.fromkeys(names) if name in LOADERS]
+
+
+def record_loaders(table: DotenvTable, names: Iterable[str]) -> DotenvTable:
+    """Return a table that has these loaders and task runners too."""
+    loaders = list(table.loaders)
+    others = list(table.others)
+    for name in names:
+        row = LOADERS.get(name)
+        if not is_recorded(table, name):
+            loaders.append(row.recorded_name if row else name)
+        if row and row.listed_file:
+            others.append(row.listed_file)
+    return table._replace(loaders=list(dict.fromkeys(loaders)), others=others)
+
+
+def is_recorded(table: DotenvTable, name: str) -> bool:
+    """Whether a table has a loader or task runner, also under its earlier name."""
+    return name in table.loaders or (name in LOADERS and LOADERS[name].earlier_name in table.loaders)
+
+
+def list_listed_files(table: DotenvTable) -> list[str]:
+    """Return the entries of ``others`` that name a loader."""
+    return sorted(row.listed_file for row in LOADERS.values() if row.listed_file in table.others)
+
+
+def _identify_tool(name: str, table: DotenvTable, top: str) -> str:
+    """Return the row's name for a name in the manifest."""
+    # Beside the name of another runner, foreman is itself.
+    if name == "foreman" and len({*PROCFILE_LOADERS.values()}.intersection(table.loaders)) == 1:
+        runners = map(_find_other_runner, _list_scripts(table.directory, top))
+        return next(filter(None, runners), name)
+    if name not in ("dotenv-expand", "dotenv-cli"):
+        return name
+
+    package = read_source(os.path.join(table.directory, "package.json"))
+    if name == "dotenv-expand":
+        return "adonis" if '"@adonisjs/core"' in package else name
+    has_only_prisma = "prisma" in package and not re.search(r"dotenv-cli|@fastify/env|\bdotenv -", package)
+    return "prisma" if has_only_prisma else name
+
+
+def _list_scripts(directory: str, top: str) -> Iterator[str]:
+    """Yield the scripts and the lists of Python's dependencies in a folder, and in those above it."""
+    while is_within(directory, top):
+        folder = read_folder(directory)
+        for name in folder.files:
+            if name.startswith(_PYTHON_FILES) or name.endswith(_SCRIPTS):
+                yield os.path.join(directory, name)
+        for name in set(_SCRIPT_FOLDERS).intersection(folder.folders):
+            scripts = read_folder(os.path.join(directory, name))
+            yield from (os.path.join(scripts.path, script) for script in scripts.files)
+        if directory == top:
+            return
+        directory = os.path.dirname(directory)
+
+
+def _find_other_runner(path: str) -> str | None:
+    text = read_source(path)
+    if not any(word in text for word in _OTHER_RUNNERS):  # else nothing need be compiled
+        return None
+    text = remove_comments(text)
+    if re.search(r"""(?m)(?:^[ \t]*|["'])honcho\b""", text):
+        return "honcho"
+    commands = (command for command in re.finditer(PROCFILE_COMMAND, text) if "foreman" not in command[0])
+    return next((PROCFILE_LOADERS[command[1] or command[2]] for command in commands), None)

@@ -1,0 +1,1 @@
+"""What a command line, and the package scripts that it calls, will start."""

@@ -1,0 +1,56 @@
+"""Detect a command that starts only Next.js or Vite, and find out whether their code opens another mode's file."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from itertools import islice
+from typing import Final
+
+from factorywager.model.paths import make_relative_path
+from factorywager.project.survey.files import MAX_ENTRIES, read_source, remove_comments
+from factorywager.project.survey.mode_files import is_mentioned, list_sources
+
+from .next_dev import find_only_command, has_only_options
+
+_DEV_SUBCOMMANDS: Final = {"next": ("dev",), "vite": ("dev", "serve")}
+_SUFFIXES: Final = (".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx")
+_SCRIPT_FOLDERS: Final = ("scripts", "bin")
+# A development server puts `development` into such a name.
+_OWN_MODE: Final = r"\.env\.\$\{(?:process\.env\.NODE_ENV|mode)\}"
+
+
+def starts_only_dev_server(argv: Sequence[str], directory: str) -> bool:
+    """Whether a command is ``next dev`` or ``vite`` in its default mode, or runs just one package script that is."""
+    program, *arguments = find_only_command(argv, directory) or [""]
+    subcommands = _DEV_SUBCOMMANDS.get(program)
+    return subcommands is not None and has_only_options(word for word in arguments if word not in subcommands)
+
+
+def starts_only_build(argv: Sequence[str], directory: str) -> bool:
+    """As `starts_only_dev_server`, for ``next build``, ``next start`` and ``vite build``."""
+    words = find_only_command(argv, directory)
+    return words[:2] in (["next", "build"], ["next", "start"], ["vite", "build"]) and has_only_options(words[2:])
+
+
+def read_app_code(directory: str, top: str) -> str:
+    """Return the JavaScript that the framework may run, as far as it mentions dotenv files. Scripts do not count."""
+    paths = [path for path in list_sources(directory, top) if path.endswith(_SUFFIXES)]
+    configuration = "\n".join(read_source(path) for path in paths if ".config." in os.path.basename(path))
+
+    texts = []
+    for path in islice(paths, MAX_ENTRIES):
+        folder = make_relative_path(path, directory).split(os.sep)[0]
+        if folder in _SCRIPT_FOLDERS and f"{folder}/" not in configuration:
+            continue
+        text = read_source(path)
+        if ".env" in text.replace("process.env", "") or "loadEnv(" in text:
+            texts.append(remove_comments(text))
+    return "\n".join(texts)
+
+
+def may_open_in_development(mode: str, code: str) -> bool:
+    """Whether the result of `read_app_code` may make a development server open the file of another mode."""
+    chooses_mode = re.search(r"\bloadEnv\((?!\s*(?:\w+\.)?mode\b)", code) is not None
+    return chooses_mode or is_mentioned(mode, re.sub(_OWN_MODE, "", code))

@@ -1,0 +1,69 @@
+"""Find the apps of a monorepo that a command leaves out, and the files in which apps have values for their tests."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from itertools import islice
+from typing import Final
+
+from factorywager.project.location import is_within
+from factorywager.project.survey.files import MAX_ENTRIES, MAX_FOLDERS, walk_sources
+
+from .command_steps import Step, is_test_step, split_command
+from .workspaces import list_selected_packages
+
+_APP_FILES: Final = frozenset(
+    {
+        *("package.json", "project.json", "deno.json", "pyproject.toml", "requirements.txt", "manage.py", "go.mod"),
+        *("Cargo.toml", "Gemfile", "composer.json", "mix.exs", "factorywager.toml"),
+    }
+)
+_TEST_FILES: Final = (".env.test", ".env.test.local", ".env.testing")
+_NOT_APPS: Final = frozenset({"examples", "example", "fixtures", "templates", "testdata"})
+_FOLDER_OPTION: Final = r"(?:make .*?(?<= )(?:-C ?|--directory[ =])|task .*?(?<= )(?:-d|--dir)[ =])(\S+)"
+
+
+def list_started_apps(argv: Sequence[str], directory: str, root: str) -> list[str]:
+    """Return the folders of the apps to which a command is evidently confined; none if it may start any."""
+    folders = []
+    for step in split_command(argv, directory):
+        places = _list_places(step, root)
+        apps = [find_app(place, root) for place in places]
+        if not apps or root in apps:
+            return []
+        folders += apps
+    return folders
+
+
+def _list_places(step: Step, root: str) -> list[str]:
+    if packages := list_selected_packages(step.line, step.folder, root):
+        return packages
+    if option := re.match(_FOLDER_OPTION, step.line):
+        return [os.path.normpath(os.path.join(step.folder, option[1]))]
+    if is_test_step(step) and (paths := step.list_paths()):
+        return paths
+    # From an app's folder, a workspace's tool still reaches the other apps.
+    reaches_others = re.search(
+        r"\b(?:turbo|nx|lerna|workspaces?)\b| -(?:r|w|ws|F)\b|--(?:filter|recursive)|\.\./", step.line
+    )
+    return [] if reaches_others else [step.folder]
+
+
+def find_app(path: str, root: str) -> str:
+    """Return the folder of the app that a path belongs to, or else the root."""
+    while path != root and is_within(path, root):
+        if any(os.path.isfile(os.path.join(path, name)) for name in _APP_FILES):
+            return path
+        path = os.path.dirname(path)
+    return root
+
+
+def list_app_test_files(root: str) -> list[str]:
+    """Return the paths of the files such as ``.env.test`` in the folders below a root."""
+    paths = []
+    for folder in islice(walk_sources(root, MAX_ENTRIES), 1, MAX_FOLDERS):
+        if _NOT_APPS.isdisjoint(folder.path.removeprefix(root).split(os.sep)):
+            paths += [os.path.join(folder.path, name) for name in _TEST_FILES if name in folder.files]
+    return paths

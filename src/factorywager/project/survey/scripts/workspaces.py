@@ -1,0 +1,105 @@
+"""Detect a command that runs only in the packages of a monorepo, and not at its root."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from factorywager.model.paths import format_path, make_relative_path
+from factorywager.project.survey.files import should_search_folder
+
+from .modes import add_lifecycle_scripts, find_scripts, read_package
+
+_RUNNER: Final = (
+    r"(?:(?:npx|bunx|yarn|pnpm|pnpm exec) )?(?:turbo|lerna) |yarn workspaces? "
+    r"|npm .*(?<= )(?:--workspaces?|-ws?)\b|(?:pnpm|bun) (?:run )?(?:-r|--recursive|-F|--filter)\b"
+)
+_RUNS_AT_ROOT: Final = r"[;&|]|//#|--include-workspace-root|-iwr"
+_RUNS_IN_FOLDER: Final = r"(?:npm|pnpm|yarn|bun) .*(?<= )(?:--prefix|-C|--dir|--cwd)[ =]"
+_SELECTOR: Final = (
+    r"(?:yarn workspace| -[wFC]| --(?:workspace|filter|scope|prefix|dir|cwd))[ =](\S+)"
+    r"| (\S+)#(?:test|e2e)"  # a task of Turborepo
+)
+# `nx test web`, `nx run web:test` and `nx run-many -t test -p web,api`.
+_NX: Final = (
+    r"(?:(?:npx|bunx|yarn|pnpm|pnpm exec) )?nx (?:run ([^\s:]+):"
+    r"|run-many .*?(?<= )(?:-p|--projects)[ =]((?:[^\s-]\S* ?)+)"
+    r"|(?!run|affected|exec)[\w:-]+ ([^\s-]\S*))"
+)
+_TURBO: Final = r"(?<![\w-])turbo(?![\w.-])"  # not `next dev --turbo`
+
+
+def list_started_packages(argv: Sequence[str], root: str) -> set[str]:
+    """The packages that a command may start, as relative paths; none if it may run something at the root too."""
+    return set(map(format_path, list_packages(root))) if _find_runner(argv, root, _RUNNER) else set()
+
+
+def leaves_package(line: str) -> bool:
+    """Whether a package manager's command line runs the scripts of other packages than the current one."""
+    return re.match(f"{_RUNNER}|{_RUNS_IN_FOLDER}", line.partition(" -- ")[0]) is not None
+
+
+def list_selected_packages(line: str, directory: str, root: str) -> list[str]:
+    """The folders of the packages that a command names, as ``npm test -w web`` does; none if it may start others."""
+    runner = line.partition(" -- ")[0]
+    if nx := re.match(_NX, runner):
+        selectors = set("".join(nx.groups("")).replace(",", " ").split())
+    elif leaves_package(runner) and not re.search(_RUNS_AT_ROOT, runner):
+        selectors = {"".join(groups).strip("'\"") for groups in re.findall(_SELECTOR, runner)}
+    else:
+        return []
+
+    packages = list_packages(root)
+    folders = {}
+    for package in packages:
+        folders[os.path.basename(package)] = package
+    for package in packages:
+        folders[make_relative_path(package, directory)] = package
+        folders[os.path.normpath(str(read_package(package).get("name")))] = package
+
+    excluded = {os.path.normpath(selector[1:]) for selector in selectors if selector.startswith("!")}
+    included = {os.path.normpath(selector) for selector in selectors if not selector.startswith("!")}
+    # Any other selector may be a pattern, or include dependencies.
+    if not selectors or not (included | excluded).issubset(folders):
+        return []
+    selected = {folders[selector] for selector in included} or set(packages)
+    return sorted(selected - {folders[selector] for selector in excluded})
+
+
+def depends_on(package: str, other: str) -> bool:
+    """Whether one package lists another, whose tasks Turborepo or Nx may then run first."""
+    manifest = read_package(package)
+    name = read_package(other).get("name")
+    tables = [manifest.get(key) for key in ("dependencies", "devDependencies")]
+    return isinstance(name, str) and any(isinstance(table, dict) and name in table for table in tables)
+
+
+def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
+    """Whether a command or one of its scripts names Turborepo."""
+    return any(re.search(_TURBO, text) for text in [*argv, *find_scripts(argv, directory)])
+
+
+def list_packages(root: str) -> list[str]:
+    """The folders below a root that have a package of their own."""
+    packages = []
+    for folder, subfolders, files in os.walk(root):
+        subfolders[:] = filter(should_search_folder, subfolders)
+        if folder != root and ("package.json" in files or "project.json" in files):
+            packages.append(folder)
+            subfolders.clear()
+    return packages
+
+
+def _find_runner(argv: Sequence[str], root: str, pattern: str) -> str:
+    """Return the command line that runs only in packages, without the scripts' arguments; empty if there is none."""
+    scripts = find_scripts(add_lifecycle_scripts(argv), root)
+    commands = [" ".join(argv)]
+    if len(scripts) == 1:  # any further script may run at the root
+        commands += scripts
+    for command in commands:
+        runner = command.partition(" -- ")[0]
+        if re.match(pattern, runner) and not re.search(_RUNS_AT_ROOT, command):
+            return runner
+    return ""

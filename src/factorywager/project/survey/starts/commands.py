@@ -1,0 +1,156 @@
+"""Find the commands of scripts and READMEs that hand the app to Docker or to a process manager."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from itertools import filterfalse, islice
+from typing import Final
+
+from factorywager.formats.compose import is_default_file
+from factorywager.project.survey.files import read_folder
+from factorywager.project.survey.loaders.commands import (
+    ENV_FILE_OPTION,
+    SEPARATOR,
+    expand_variables,
+    is_docker_command,
+    is_script,
+    locate_dotenv_files,
+    may_be_program,
+)
+from factorywager.project.survey.loaders.dependencies import read_package
+from factorywager.project.survey.tree import RepositoryTree, join_paths
+
+from .record import BrokenStart, list_files_below, list_project_files
+
+DOCKER_ADVICE: Final = "pass each one as in `{run} --only {name} -- docker run -e {name} …`"
+PM2: Final = (
+    "pm2 restarts an app with the environment of its first start, which will not have {names}; run "
+    "`{run} -- pm2 restart APP --update-env`, and start new apps with `fw run` too"
+)
+PM2_IN_FOREGROUND: Final = re.compile(r"--no-daemon|pm2-(?:runtime|docker|dev)")
+_ENV_FILE: Final = "`docker --env-file {file}` will not pass {names}; " + DOCKER_ADVICE
+_MOUNTED: Final = "`docker run` mounts {file}, and the container will not get {names} from it; " + DOCKER_ADVICE
+_EXPORTED: Final = (
+    "services that are exported from the Procfile will not get {names}; put `{run} --` before each command in a "
+    "copy of the Procfile, and export that copy"
+)
+
+_KEYWORDS: Final = re.compile(r"(?i)docker|podman|pm2|foreman|honcho")
+_MAX_LINE_LENGTH: Final = 2000  # characters; longer lines are generated
+_WORKING_FOLDER: Final = re.compile(r"\$\((?:shell )?(?:pwd|PWD|CURDIR)\)|`pwd`|\$\{?PWD\}?")
+_COMPOSE_FILE_OPTION: Final = re.compile(r"""\s(?:-f|--file)[ =]["']?([\w./-]+)""")
+_YAML_ASSIGNMENT: Final = re.compile(r"""(?m)^[ \t]*(\w+) *[?:]?= *["']?([\w./-]+\.ya?ml)["']? *$""")
+_VOLUME: Final = re.compile(r"""\s(?:(?:-v|--volume)[ =]["']?|--mount[ =]\S*?\b(?:source|src)=["']?)(\.[^\s:,"']*)""")
+
+
+def find_command_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
+    """The starts in one file, if it is a script or a README."""
+    for command, folders in _split_commands(tree, path, _read_commands(tree, path)):
+        for start in _find_docker_starts(tree, path, _WORKING_FOLDER.sub(".", command), folders):
+            yield start._replace(is_repeated=not _is_readme(path), way="docker run")
+        yield from _find_manager_starts(tree, path, command)
+
+
+def find_compose_files_with_other_env(tree: RepositoryTree) -> set[str]:
+    """The Compose files that the project starts only with ``--env-file OTHER``, which takes the place of .env."""
+    with_other: set[str] = set()
+    with_dotenv: set[str] = set()
+    for command, folders in _list_compose_commands(tree):
+        files: list[str] = []
+        for word in _COMPOSE_FILE_OPTION.findall(command):
+            candidates = (path for folder in folders for path in join_paths(folder, [word]))
+            files += islice(filter(os.path.isfile, candidates), 1)
+
+        env_files = ENV_FILE_OPTION.findall(command)
+        may_be_dotenv = any("$" in word or os.path.basename(word) == ".env" for word in env_files)
+        if env_files and not may_be_dotenv:
+            with_other.update(files)
+        elif "up" in command.split():  # `down`, `exec` and `logs` need no values, so scripts omit the option there
+            with_dotenv.update(files)
+
+    # A plain `docker compose up` reads compose.yaml, whether or not the project mentions that command.
+    return set(filterfalse(is_default_file, with_other - with_dotenv))
+
+
+def _list_compose_commands(tree: RepositoryTree) -> Iterator[tuple[str, list[str]]]:
+    """Yield the Compose commands of scripts, READMEs and GitHub's workflows, as `_split_commands` does."""
+    paths = (f"{folder}{os.sep}{name}" for folder, names in tree.folders.items() for name in names)
+    texts = {path: _read_commands(tree, path) for path in paths}
+    workflows = read_folder(os.path.join(tree.top, ".github", "workflows"))
+    texts |= {path: tree.read_text(path) for path in join_paths(workflows.path, workflows.files)}
+
+    for path, text in texts.items():
+        for command, folders in _split_commands(tree, path, _expand_yaml_names(text)):
+            if "compose" in command:
+                yield command, folders
+
+
+def _expand_yaml_names(script: str) -> str:
+    """Return a script with the name of a YAML file in place of each variable that holds one."""
+    names = dict(_YAML_ASSIGNMENT.findall(script))
+    return re.sub(r"\$[{(]?(\w+)[})]?", lambda match: names.get(match[1], match[0]), script)
+
+
+def _split_commands(tree: RepositoryTree, path: str, text: str) -> Iterator[tuple[str, list[str]]]:
+    """Yield each command of a file that mentions Docker or a process manager, with the folders in which it may run."""
+    if not _KEYWORDS.search(text):
+        return
+
+    folder = os.path.dirname(path)
+    for line in expand_variables(text.replace("\\\n", " ")).split("\n"):
+        if len(line) >= _MAX_LINE_LENGTH:
+            continue
+        folders = list(dict.fromkeys([folder, tree.find_project(folder), tree.top]))
+        for command in SEPARATOR.split(line):
+            if changed := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
+                folders = [join_paths(start, [changed[1]])[0] for start in folders]
+            yield command, folders
+
+
+def _is_readme(path: str) -> bool:
+    return os.path.basename(path).lower().startswith("readme")
+
+
+def _read_commands(tree: RepositoryTree, path: str) -> str:
+    """The text of a README, or the commands of a script without comments; empty for any other file."""
+    if _is_readme(path):
+        return tree.read_text(path)
+
+    folder, name = os.path.split(path)
+    if name in ("package.json", "composer.json"):
+        package = read_package(tree, folder, name)
+        return "\n".join(package.scripts if package else ())
+    if name.endswith(("launch.json", "devcontainer.json")):  # see `editors`
+        return ""
+    if is_script(name) or name.endswith(".rake") or may_be_program(tree, folder, name):
+        return re.sub(r"(?m)^[ \t]*(?:#|//).*| #+ .*", "", tree.read_text(path))
+    return ""
+
+
+def _find_docker_starts(tree: RepositoryTree, path: str, command: str, folders: list[str]) -> Iterator[BrokenStart]:
+    if not is_docker_command(re.split(r"--env-file| -v ", command)[0]):
+        return
+    passed = re.findall(r"""\s(?:-e ?|--env[ =])["']?(\w+)""", command)
+    if files := locate_dotenv_files(tree, folders, ENV_FILE_OPTION.findall(command)):
+        yield BrokenStart(_ENV_FILE, path, files, passed)
+        return
+    # A container that mounts the whole folder and publishes no port is usually a tool, such as a linter.
+    is_server = re.search(r"\s(?:-p|--publish|--net(?:work)?[ =]host)\b", command) is not None
+    for source in _VOLUME.findall(command):
+        if files := locate_dotenv_files(tree, folders, [source]):
+            yield BrokenStart(_MOUNTED, path, files, passed, has_own_copy=True)
+        elif is_server:
+            below = list_files_below(tree, join_paths(tree.find_project(folders[0]), [source])[0])
+            yield BrokenStart(_MOUNTED, path, below, passed, needs_loader=True, has_own_copy=True)
+
+
+def _find_manager_starts(tree: RepositoryTree, path: str, command: str) -> Iterator[BrokenStart]:
+    is_served = "fw run" in command or PM2_IN_FOREGROUND.search(command)
+    if re.search(r"\bpm2 +(?:start|restart|reload)", command) and not is_served:
+        yield BrokenStart(PM2, path, list_project_files(tree, path), needs_loader=True, way="pm2")
+    if re.search(r"\b(?:foreman|honcho) +export\b", command):
+        procfile = tree.read_text(os.path.join(tree.find_project(os.path.dirname(path)), "Procfile"))
+        if "fw run" not in procfile:
+            yield BrokenStart(_EXPORTED, path, list_project_files(tree, path), way="exported Procfile")

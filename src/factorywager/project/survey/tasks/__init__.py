@@ -1,0 +1,1 @@
+"""The tasks of Task, just and make, and what a command starts through them."""
