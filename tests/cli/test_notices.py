@@ -35,7 +35,6 @@ FOR_COMMAND_LINES = (
     "addons/scan/finding.py",
     "addons/scan/files.py",
     "project/exclusions.py",
-    "migration/starting/edits.py",
 )
 # rules that only commands share
 FOR_COMMAND_LINES += ("system/terminal/prompts.py", "migration/write_back.py")

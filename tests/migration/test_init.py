@@ -295,8 +295,7 @@ def test_migrate_of_dev_vars_declares_the_variable_that_makes_wrangler_read_the_
     """`wrangler dev` 4.86 gives it the environment only with this variable, and only without a `.dev.vars`."""
     (command.directory / file).write_text(text)
     (command.directory / ".dev.vars").write_text("API_TOKEN=made-up-token-1234567\n")
-    done = command.fw("migrate --replace --declare .dev.vars")
-    assert "Move the remaining settings from .dev.vars to .env, then delete .dev.vars: " in done.err
+    command.fw("migrate --declare .dev.vars")
     written = _written(command.directory)["secrets"]
     assert written.pop("CLOUDFLARE_INCLUDE_PROCESS_ENV").items() >= {"secret": False, "default": "true"}.items()
     assert written == {"API_TOKEN": {}}

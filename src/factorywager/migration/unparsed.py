@@ -10,7 +10,7 @@ from collections.abc import Container, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.detection.indirect_values import describe_indirect_value
-from factorywager.formats.classification import find_command_passwords, find_suspicion
+from factorywager.formats.classification import find_command_passwords
 from factorywager.matching.detector import find_possible_secrets
 from factorywager.project.dotenv.syntax.header import KNOWN_LINES
 
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 
 _MAX_BYTES: Final = 1 << 20  # bytes that are looked through; longer files are tables and exports, without comments
 _OPAQUE_FORMATS: Final = ("keepass", "1password", "authenticator")
-_WORD: Final = re.compile(r"""(?:(?P<name>[\w-]+)=)?(?P<value>[^\s"'=\\]+)""")
 # The line that `import` leaves for each secret. Judging those would take a tenth of `check` with 200 secrets.
 _COMMENTED_REFERENCE: Final = re.compile(rb"(?m)^# (?:export )?\w+=fw://(?:%2F|[a-z0-9._%-])+/[a-z0-9._-]+(?=\r?$)")
 
@@ -71,21 +70,6 @@ def _blank_parsed_text(source: ValueFile, known_secrets: Container[str]) -> byte
         for place in variable.slots:
             rest[place.begin : place.end] = b" " * (place.end - place.begin)
     return bytes(rest)
-
-
-def redact_secrets(text: str) -> str:
-    """A line with ``…`` in the place of each likely secret, so that it can be shown."""
-
-    def redact(word: re.Match[str]) -> str:
-        is_secret = find_suspicion((word["name"] or "").lstrip("-"), word["value"]) is not None
-        return word[0].removesuffix(word["value"]) + "…" if is_secret else word[0]
-
-    data = _WORD.sub(redact, text).encode(errors="replace")
-    left = len(data)
-    for begin, end, _ in sorted(_find_hits(data), reverse=True):
-        data = data[:begin] + "…".encode() + data[min(end, left) :]
-        left = begin
-    return data.decode(errors="replace")
 
 
 def _find_hits(data: bytes) -> Iterator[tuple[int, int, str]]:

@@ -51,14 +51,6 @@ class UnselectedValue(TypedDict):
     why: Annotated[str, Schema(description="why the value was skipped, such as: configuration, a placeholder")]
 
 
-class StartCommandEdit(TypedDict):
-    """A line that starts a program, as it has to be from now on."""
-
-    file: str
-    within: Annotated[str | None, Schema(description="the Compose services or launch configuration to edit")]
-    line: Annotated[str, Schema(description="the line to write, with … instead of each secret")]
-
-
 class Migrated(TypedDict):
     """A migration, or with --dry-run its plan."""
 
@@ -71,7 +63,7 @@ class Migrated(TypedDict):
     files: list[MigratedFile]
     entries: list[MigratedEntry]
     left: list[UnselectedValue]
-    starts: Annotated[list[StartCommandEdit], Schema(description="edits that other tools need to receive the values")]
+    starts: Annotated[list[str], Schema(description="always empty")]
 
 
 class RevertedPart(TypedDict):

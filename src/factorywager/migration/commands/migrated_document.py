@@ -28,7 +28,6 @@ def build_migration_document(
     files: Iterable[Mapping[str, Any]],
     entries: Iterable[Mapping[str, Any]],
     left: Iterable[Mapping[str, Any]],
-    starts: Iterable[Mapping[str, Any]] = (),
 ) -> Migrated:
     """Return the document for one or more migrations.  The keyword arguments are keys of `Migrated`."""
     journal = next((progress.journal for progress in progresses if progress.journal is not None), None)
@@ -42,7 +41,7 @@ def build_migration_document(
         "files": list(files),
         "entries": list(entries),
         "left": list(left),
-        "starts": list(starts),
+        "starts": [],
     }
     return cast("Migrated", document)
 
