@@ -12,7 +12,15 @@ from factorywager.errors import AccessDeniedError, ArgumentValueError, PlatformE
 from factorywager.flow.request import Deadline
 from factorywager.model.named_tuple import NamedTuple
 
-from .descriptor import DEFAULT_FILE_ERRORS, READ_FLAGS, READ_NOFOLLOW_FLAGS, FileErrors, read_blocking, read_into
+from .descriptor import (
+    BYTE_ORDER_MARK,
+    DEFAULT_FILE_ERRORS,
+    READ_FLAGS,
+    READ_NOFOLLOW_FLAGS,
+    FileErrors,
+    read_blocking,
+    read_into,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -149,12 +157,30 @@ def read_regular_file(path: str | Path, max_size: int) -> bytes:
         os.close(descriptor)
 
 
+def read_file_text(path: str | Path, max_size: int) -> str:
+    """The text of a file's first ``max_size`` bytes; empty if `read_regular_file` cannot read it."""
+    try:
+        return decode_file_text(read_regular_file(path, max_size))
+    except (OSError, ValueError):  # ValueError: a null character in the path
+        return ""
+
+
 def decode_file_text(raw: bytes | bytearray) -> str:
     """The text of a file, which `>` writes as UTF-16 in Windows PowerShell, and Notepad with a mark before it.
 
     Source: Microsoft's about_Character_Encoding.
     """
     return raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors="replace")
+
+
+def decode_losslessly(raw: bytes) -> str:
+    """The text of a UTF-8 file that may be edited, without its byte order mark. A comment may be in Latin-1."""
+    return raw.removeprefix(BYTE_ORDER_MARK).decode(errors="surrogateescape")
+
+
+def encode_losslessly(text: str, *, like: bytes) -> bytes:
+    """The bytes of a text from `decode_losslessly`, with a byte order mark if the original ``like`` has one."""
+    return BYTE_ORDER_MARK * like.startswith(BYTE_ORDER_MARK) + encode_file_text(text)
 
 
 def encode_variable(text: str) -> bytes:
@@ -172,7 +198,7 @@ def encode_file_text(text: str) -> bytes:
 
 def convert_to_utf8(raw: bytes) -> bytes:
     """Return a file that has a byte order mark as UTF-8 without one, and any other file as it is."""
-    return decode_file_text(raw).encode() if raw.startswith((*_UTF16_BOMS, b"\xef\xbb\xbf")) else raw
+    return decode_file_text(raw).encode() if raw.startswith((*_UTF16_BOMS, BYTE_ORDER_MARK)) else raw
 
 
 def read_trusted_file(
