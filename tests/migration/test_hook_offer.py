@@ -280,6 +280,6 @@ def test_undo_removes_the_python_start_hook_only_if_the_project_is_no_longer_imp
         return Mock(failure="failure" in facts or None, status="status" in facts, notes=[])
 
     session = Mock(dry_run="dry-run" in facts, has_named_service="service" in facts)
-    session.intent = Intent(is_undo_all="all" in facts and "migrate" not in facts)
+    session.intent = Intent(cause="undo_all" if "all" in facts and "migrate" not in facts else "undo")
     remove_unneeded_hooks(session, [".env"] * ("file" in facts), undo)
     assert bool(list_python_hooks(str(root))) == stays

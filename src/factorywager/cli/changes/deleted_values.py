@@ -56,7 +56,7 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
             # A dry run still finds the entry.
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
-            if not session.intent.is_cleanup:
+            if session.intent.runs("remaining_values"):
                 _warn_of_remaining_values(session, project, name, places)
             if is_undeclared:
                 continue

@@ -25,8 +25,9 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
     Args:
         changes: see `ChangeLog.entries`.
     """
+    compares_team = not session.dry_run or session.intent.runs("team_in_dry_run")
     with suppress(FactoryWagerError):  # the changes themselves have succeeded
-        if current.team_manifest(session) is not None and not (session.dry_run and session.intent.is_sync):
+        if current.team_manifest(session) is not None and compares_team:
             from .team_changes import get_team_copy_updater
 
             if (other := get_team_copy_updater(session)) is not None:
@@ -62,8 +63,9 @@ def _report_own_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool],
 
 def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool], *, may_push: bool) -> None:
     """Name the hosts to which `fw push` has sent the old values."""
-    is_unchanged = session.dry_run or session.intent.keeps_values or session.intent.is_undo_all
-    if is_unchanged or not os.path.isdir(records_directory("pushes", session.store)):
+    if session.dry_run or not session.intent.runs("hosts"):
+        return
+    if not os.path.isdir(records_directory("pushes", session.store)):
         return
     if (manifest := current.manifest(session)) is not None and any(
         f"{ref.service}/".startswith(f"{service}/") for _, ref in changes for service in manifest.services
@@ -79,7 +81,7 @@ def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool], *, 
 def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the remotes that get the changes only with the next sync; none of them is contacted."""
     manifest = current.manifest(session)
-    if manifest is None or session.dry_run or session.store_override is not None or session.intent.is_sync:
+    if manifest is None or session.dry_run or session.store_override is not None or not session.intent.runs("remotes"):
         return
 
     synced = (session.store, manifest.services[0])

@@ -69,7 +69,7 @@ def _advise_restoring(session: Session, file: str) -> str:
 
     arguments = f"{quote_argument(file)}{session.store_option}"
     # Without --yes, `delete --all` stops a script too.
-    asks = not session.is_confirmed and (session.can_prompt_at_terminal or session.intent.is_cleanup)
+    asks = not session.is_confirmed and (session.can_prompt_at_terminal or session.intent.cause == "cleanup")
     if asks or session.dry_run:
         return f"to write the current value into it, run `fw import --undo --all {arguments}` before you delete"
     if session.intent.purges:

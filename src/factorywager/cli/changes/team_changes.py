@@ -124,11 +124,10 @@ class TeamCopyUpdater:
             self._record_choices(own)
             for service, refs in written_elsewhere.items():
                 self._record_elsewhere(service, refs)
-            if session.intent.is_import and not getattr(session.options, "undo", False):
+            if session.intent.runs("keep_imported"):
                 self._keep_imported([ref for store, ref in changes if store == self.copies.own.name])
 
-        # `fw import --undo` deletes the user's entries, and must not advise deleting the ones that teammates use.
-        if session.intent.is_import:
+        if not session.intent.runs("team_deletions"):
             own = _omit_deleted(own)
             team = _omit_deleted(team)
 
@@ -165,7 +164,7 @@ class TeamCopyUpdater:
         for pair in changed:
             if pair.own in self.personal:
                 self._session.run(self.copies.record_overrides([pair], "choice"))
-            elif not self._session.intent.keeps_values:
+            elif self._session.intent.runs("forget_choices"):
                 forget_choice(self.copies.own.name, pair.own)
 
     def _keep_imported(self, refs: Collection[Ref]) -> None:
@@ -294,15 +293,14 @@ class TeamCopyUpdater:
     def _warn_of_team_values(self, pairs: Mapping[EntryPair, bool], errors: Mapping[Ref, FactoryWagerError]) -> None:
         """Warn of the team's entries that `_compare` has found to differ. Some of the user's must not be shared."""
         session, copies = self._session, self.copies
-        is_imported = session.intent.is_import or session.intent.is_restore
         written = () if session.dry_run else pairs
         problems = {}
         session.run(copies.find_protected(written))  # for the advice
-        if is_imported:
+        if session.intent.runs("team_replaced"):
             for pair in session.run(copies.find_replaced(written)):
                 forget_copy(copies.own.name, pair.own)  # it is no change of the user's, but an outdated copy
                 problems[pair] = copies.describe_replaced(pair)
-        if session.intent.is_restore:  # a backup is no choice of a value; a start warns if it uses a different one
+        if not session.intent.runs("team_values"):
             return
 
         problems |= {pair: copies.describe_exposed(pair) for pair in session.run(copies.find_exposed(written))}

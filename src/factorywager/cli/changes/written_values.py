@@ -65,7 +65,7 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
             }
             for problem in group_warnings(filter(None, problems.values())):
                 session.output.warning(problem)
-            if manifest.dotenvs and not session.intent.is_restore:  # each start that it concerns says the same
+            if manifest.dotenvs and session.intent.runs("delivery"):
                 _try_delivery(session, resolver, {name: outcomes[name] for name in needed if not problems[name]})
         finally:
             wipe_outcomes(outcomes)
@@ -189,7 +189,8 @@ def _find_problem(
         return f"`fw run` does not read {ref} here; run `{explain}` to see where it looks"
 
     # Another place may win over the entry. That is expected if the same rename has moved both.
-    was_moved_too = session.intent.is_move and (session.store, used.ref) in session.get_cached(make_reported_entries)
+    is_move = session.intent.cause == "move"
+    was_moved_too = is_move and (session.store, used.ref) in session.get_cached(make_reported_entries)
     if used.error is None and not was_moved_too and not is_place_of(session, used, ref):
         where, advice = advise_removal(session, used)
         return f"`fw run` still takes {name} from {where}; {advice}"

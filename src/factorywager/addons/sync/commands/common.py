@@ -76,7 +76,7 @@ class SyncOptions(ProjectOptions, DryRunOptions):
         )
 
     def get_intent(self) -> Intent:
-        return Intent(is_sync=True)
+        return Intent(cause="sync")
 
 
 def list_remotes(session: Session) -> Mapping[str, SyncRemote]:

@@ -26,7 +26,7 @@ class Options(ProjectOptions, DryRunOptions):
     pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
 
     def get_intent(self) -> Intent:
-        return Intent(is_sync=True)
+        return Intent(cause="sync")
 
 
 def run(session: Session, options: Options) -> Result[SyncUndone]:

@@ -38,7 +38,7 @@ class Options(ProjectOptions):
     )
 
     def get_intent(self) -> Intent:
-        return Intent(is_sync=True)
+        return Intent(cause="sync")
 
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:

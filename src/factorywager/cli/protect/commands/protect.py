@@ -75,7 +75,7 @@ class Options(ConfirmedOptions, ProjectOptions):
     EXCLUSIVE = (("names", "project", "rekey"), ("undo", "rekey"), ("undo", "add_key"), ("undo", "passphrase_file"))
 
     def get_intent(self) -> Intent:
-        return Intent(names_secrets=bool(self.names), keeps_values=True)
+        return Intent(cause="protection", names_secrets=bool(self.names))
 
 
 def run(session: Session, options: Options) -> Result[Protection]:

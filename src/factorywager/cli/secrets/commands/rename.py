@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 class Options(RelocationOptions):
     def get_intent(self) -> Intent:
-        return Intent(names_secrets=True, is_move=True)
+        return Intent(cause="move", names_secrets=True)
 
 
 def run(session: Session, options: Options) -> Result[RelocationResult]:

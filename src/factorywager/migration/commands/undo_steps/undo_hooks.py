@@ -72,7 +72,7 @@ def _may_end_import(session: Session, project: Project, files: Sequence[str]) ->
 
     # An earlier attempt or the user may have restored the last file. `--undo --all` at the root then finishes the job.
     is_whole_project = not files and project.directory == project.root
-    return session.intent.is_undo_all and is_whole_project and not session.has_named_service
+    return session.intent.cause == "undo_all" and is_whole_project and not session.has_named_service
 
 
 def _describe_dry_run(root: str) -> list[str]:
