@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+import sys
+
 import pytest
 
 from .situations import write_project
@@ -73,6 +76,22 @@ def test_a_server_is_not_told_to_link_a_secret_that_only_development_has(tmp_pat
 
     # Where the profile may have the value, it does need a line.
     assert "Turborepo does not get SESSION_SECRET" in server.fw("run --profile default,production -- true").err
+
+
+_PARSING_APP = "from dotenv import dotenv_values\nprint(dotenv_values('.env').get('API_KEY'))\n"
+
+
+@pytest.mark.parametrize(("options", "value"), [("--profile production", "live-"), ("", "dev-")])
+def test_a_clone_without_the_file_that_its_app_reads_is_told_to_set_up(tmp_path, options, value):
+    server = _clone_on_server(tmp_path, {**_COMPOSE_FILES, "compose.yaml": "", "app.py": _PARSING_APP})
+    warnings = " ".join(server.fw(f"run {options} --", sys.executable, "app.py").err.split())
+    assert re.search(r"dotenv_values [^;]*API_KEY[^;]*; run `fw setup", warnings)
+    assert "API_KEY" not in server.fw("run -- echo test").err
+
+    server.fw(f"setup {options}")
+    started = server.fw(f"run {options} --", sys.executable, "app.py")
+    assert started.text.startswith(value)
+    assert "API_KEY" not in started.err
 
 
 _URL = "DATABASE_URL=postgres://app:${API_KEY}@${DB_HOST}/shop\n"
