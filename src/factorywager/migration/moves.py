@@ -17,6 +17,7 @@ from factorywager.project.location import is_within
 from factorywager.project.migrated import file_records
 from factorywager.project.migrated.file_records import FileRecord, FileTreatment
 from factorywager.records.journal import Journal
+from factorywager.system.files.reading import decode_losslessly
 from factorywager.system.repositories import list_search_path
 
 from . import drafts
@@ -133,5 +134,5 @@ def _looks_migrated(journal: Journal[FileRecord], file: FileRecord, path: str) -
         return False
     if raw is None or journal.is_unfinished or file.after is None or file.treatment is not FileTreatment.REPLACE:
         return raw is not None
-    lines = index_lines(raw.decode("utf-8-sig", "replace"))
+    lines = index_lines(decode_losslessly(raw))
     return b"fw://" in raw or any(lines[entry.key].form != "value" for entry in file.entries if entry.key in lines)

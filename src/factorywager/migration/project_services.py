@@ -23,7 +23,7 @@ from factorywager.project.migrated.journals import find_migrated_service
 from factorywager.project.ownership.guard import find_ownership
 from factorywager.project.ownership.repository_identity import REMOTE_ADDRESS, read_remote_urls
 from factorywager.records.journal import Journal
-from factorywager.system.files.reading import decode_file_text, read_regular_file
+from factorywager.system.files.reading import read_file_text
 from factorywager.system.repositories import find_worktree_root, resolve_git_file
 
 from .importing.finding import find_repository_root
@@ -140,7 +140,7 @@ def _list_name_candidates(folder: str, taken_count: int) -> Iterator[list[str]]:
     if remote is not None:
         yield [*reversed(remote["host"].split(".")), *remote["path"].removesuffix(".git").split("/"), *subfolders]
     for file, read_name in (("pyproject.toml", _read_pyproject_name), ("package.json", _read_package_name)):
-        name = read_name(_read_text(os.path.join(folder, file)))
+        name = read_name(read_file_text(os.path.join(folder, file), _MAX_BYTES))
         if name:
             yield [_LOCAL_DOMAIN, *name.split("/")]
     yield [_LOCAL_DOMAIN, os.path.basename(root), *subfolders]
@@ -187,11 +187,3 @@ def _get_string(document: Any, *path: str) -> str | None:
     for name in path:
         document = document.get(name) if isinstance(document, dict) else None
     return document if isinstance(document, str) else None
-
-
-def _read_text(path: str) -> str:
-    """A file's text; empty if it cannot be read: a name is only a proposal."""
-    try:
-        return decode_file_text(read_regular_file(path, _MAX_BYTES))
-    except OSError:
-        return ""

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import make_relative_path
 from factorywager.system.files.descriptor import read_blocking
-from factorywager.system.files.reading import open_no_follow, read_regular_file
+from factorywager.system.files.reading import open_no_follow, read_file_text
 
 if TYPE_CHECKING:
     from .finding import Findings, ScanTarget
@@ -73,7 +73,7 @@ def _read_debian_digests() -> dict[str, _Digest]:
     """The digests of files in Debian's own packages (deb-md5sums(5))."""
     digests: dict[str, _Digest] = {}
     for listed in Path("/var/lib/dpkg/info").glob("python3*.md5sums"):
-        for line in _lines(listed):
+        for line in read_file_text(listed, _MAX_RECORD_SIZE).splitlines():
             digest, _, path = line.partition("  ")
             digests[path.removeprefix(f"{str(_DEBIAN_PACKAGES)[1:]}/")] = "md5", digest
     return digests
@@ -81,17 +81,10 @@ def _read_debian_digests() -> dict[str, _Digest]:
 
 def _read(record: Path) -> dict[str, _Digest]:
     """The digest of each file (the binary distribution format, "The .dist-info directory")."""
-    fields = (line.rsplit(",", 2) for line in _lines(record))
+    fields = (line.rsplit(",", 2) for line in read_file_text(record, _MAX_RECORD_SIZE).splitlines())
     return {
         row[0].strip('"'): ("sha256", row[1][7:]) for row in fields if len(row) == 3 and row[1].startswith("sha256=")
     }
-
-
-def _lines(path: Path) -> list[str]:
-    try:
-        return read_regular_file(path, _MAX_RECORD_SIZE).decode(errors="replace").splitlines()
-    except OSError:
-        return []
 
 
 def _digest(path: Path, algorithm: str) -> _Digest | None:

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from factorywager.stores.host_environment import detect_host_environments
-from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.reading import read_file_text
 from factorywager.system.proc_stat import ProcStat, read_proc_stat
 
 _MAX_PARENTS: Final = 8
@@ -66,7 +66,7 @@ def _process(pid: int) -> ProcStat | None:
 
 def _login() -> int | None:
     """The user who logged in, who stays the same through su and sudo."""
-    text = _text("/proc/self/loginuid")
+    text = read_file_text("/proc/self/loginuid", _MAX_READ).strip()
     return int(text) if text.isdigit() and int(text) != _UNSET_LOGIN_UID else None
 
 
@@ -79,10 +79,3 @@ def _terminal() -> str | None:
         except OSError:  # it is none
             continue
     return None
-
-
-def _text(path: str) -> str:
-    try:
-        return read_regular_file(path, _MAX_READ).decode(errors="replace").strip()
-    except OSError:
-        return ""

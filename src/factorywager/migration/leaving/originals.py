@@ -17,6 +17,7 @@ from factorywager.model.paths import identify_path
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.migrated import file_records
 from factorywager.project.migrated.file_records import EntryRecord, FileRecord, FileTreatment
+from factorywager.system.files.reading import decode_losslessly
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -141,7 +142,7 @@ def restore_dotenv_lines(
 
 def _find_rewritten_lines(original: bytes, edited: bytes) -> dict[str, DotenvStatement]:
     """Return the last original statement of each variable to which an import gave another text."""
-    edited_lines = index_lines(edited.decode("utf-8-sig", "surrogateescape"))
+    edited_lines = index_lines(decode_losslessly(edited))
     last_statements = {
         statement.line.name: statement for statement in split_statements(original) if statement.line is not None
     }

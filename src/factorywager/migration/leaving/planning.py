@@ -27,6 +27,7 @@ from factorywager.model import Ref, Secret
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import list_disabled
 from factorywager.project.migrated.file_records import FileTreatment
+from factorywager.system.files.reading import decode_losslessly
 
 from .additions import Addition, AdditionFinder
 from .originals import ImportedFile, restore_config, restore_dotenv_lines
@@ -261,7 +262,7 @@ class LeavingPlanner:
             raw = restore_dotenv_lines(imported, raw, values | switched_off, loaders)
 
         # Where a commented-out placeholder is gone, the original line has taken its place, also as a comment.
-        still_disabled = list_disabled(raw.decode("utf-8-sig", "replace"))
+        still_disabled = list_disabled(decode_losslessly(raw))
         commented = [name for name in switched_off if name not in still_disabled]
         if commented:
             self.commented[format_path(file.path)] = commented
@@ -279,7 +280,7 @@ class LeavingPlanner:
     def _find_switched_off(self, file: FileWithPlaceholders, imports: Sequence[ImportedFile]) -> dict[str, Secret]:
         """Return the stored value of each variable whose placeholder is commented out, and that has no other line."""
         assigned = {statement.line.name for statement in file.statements if statement.line is not None}
-        disabled = list_disabled(file.raw.decode("utf-8-sig", "replace")).keys() - assigned
+        disabled = list_disabled(decode_losslessly(file.raw)).keys() - assigned
 
         # If a variable was imported twice, the later import decides.
         values = {}

@@ -14,7 +14,7 @@ from factorywager.operations import Operations
 from factorywager.project.dotenv.syntax.lines import DotenvLine, get_shadowed_entry_name, index_lines
 from factorywager.project.value_files import MAX_FILE_BYTES
 from factorywager.records.reader import JournalReader
-from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.reading import decode_losslessly, read_regular_file
 
 from .file_records import MIGRATION_JOURNALS
 
@@ -56,7 +56,7 @@ def _find_referenced(path: str, variables: Mapping[Ref, str]) -> list[Ref]:
         raw = read_regular_file(path, MAX_FILE_BYTES)
     except OSError:  # gone or unreadable: then no program reads the reference either
         return []
-    text = raw.decode("utf-8-sig", "replace")
+    text = decode_losslessly(raw)
     mentions = {SCHEME + mention for mention in re.findall(_MENTION, text)}
     lines = index_lines(text) if "FW_" in text else {}
     return [

@@ -5,11 +5,10 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Collection
-from contextlib import suppress
 from typing import Final
 
 from factorywager.model.paths import identify_path
-from factorywager.system.files.reading import decode_file_text, read_regular_file
+from factorywager.system.files.reading import read_file_text
 
 from .owners import Checkout
 
@@ -26,10 +25,7 @@ _CREDENTIALS: Final = re.compile(r"[^/@]*@")
 
 def read_remote_urls(git_directory: str) -> list[tuple[str, str]]:
     """The name and URL of each remote, in the order of the config file."""
-    try:
-        return _REMOTE.findall(decode_file_text(read_regular_file(os.path.join(git_directory, "config"), _MAX_BYTES)))
-    except OSError:
-        return []
+    return _REMOTE.findall(read_file_text(os.path.join(git_directory, "config"), _MAX_BYTES))
 
 
 def list_remotes(checkout: Checkout) -> set[str]:
@@ -42,10 +38,8 @@ def list_remotes(checkout: Checkout) -> set[str]:
 
 def _read_fetched_urls(checkout: Checkout) -> list[str]:
     """Where a checkout came from that `git init; git fetch URL` made, as CI runners do."""
-    with suppress(OSError):
-        fetched = read_regular_file(os.path.join(checkout.git_directory, "FETCH_HEAD"), _MAX_BYTES)
-        return _FETCHED_URL.findall(decode_file_text(fetched)) if checkout.is_clone else []
-    return []
+    fetched = read_file_text(os.path.join(checkout.git_directory, "FETCH_HEAD"), _MAX_BYTES)
+    return _FETCHED_URL.findall(fetched) if checkout.is_clone else []
 
 
 def _normalize_remote(url: str, folder: str) -> str:

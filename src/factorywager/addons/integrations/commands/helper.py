@@ -137,12 +137,9 @@ def _choose_store(session: Session, service: str, question: CredentialRequest) -
 
 def _read_parent_name(session: Session) -> str:
     """The name of the program that has started this one; empty where the system does not report it."""
-    from factorywager.system.files.reading import read_regular_file
+    from factorywager.system.files.reading import read_file_text
 
-    try:
-        return read_regular_file(f"/proc/{session.parent_pid}/comm", 64).decode(errors="replace").strip()
-    except OSError:
-        return ""
+    return read_file_text(f"/proc/{session.parent_pid}/comm", 64).strip()
 
 
 def _prompt_for_value(session: Session, question: CredentialRequest) -> Secret:

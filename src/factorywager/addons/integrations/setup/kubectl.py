@@ -232,9 +232,10 @@ def _parse_users(text: str, path: str) -> list[tuple[str, object]]:
     Raises:
         CorruptError: it is neither JSON nor YAML.
     """
-    from factorywager.formats.structured.yaml_tree import decode_yaml, read_documents
+    from factorywager.formats.structured.yaml_tree import read_documents
+    from factorywager.system.files.reading import decode_file_text, encode_file_text
 
-    text = decode_yaml(text.encode("utf-8", "surrogateescape"))
+    text = decode_file_text(encode_file_text(text))
     document: Any
     try:
         document = json.loads(text)  # PyYAML rejects JSON that is indented with tabs

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import ArgumentValueError, CorruptError
 from factorywager.flow import Deadline
-from factorywager.formats.structured.yaml_tree import decode_yaml, read_documents
+from factorywager.formats.structured.yaml_tree import read_documents
 from factorywager.model.paths import format_path
 from factorywager.records.pushes import Destination
-from factorywager.system.files.reading import FileKind, read_user_file
+from factorywager.system.files.reading import FileKind, decode_file_text, read_user_file
 
 from .host import Call, Changes, Host, Listing
 
@@ -129,5 +129,5 @@ def _read_config(path: Path) -> Any:
     if path.suffix == ".json":
         return json.loads(raw)
     if path.suffix == ".yaml":
-        return next(iter(read_documents(decode_yaml(raw), path.name)), None)
+        return next(iter(read_documents(decode_file_text(raw), path.name)), None)
     return tomllib.loads(raw.decode("utf-8-sig"))

@@ -16,7 +16,7 @@ from factorywager.addons.sandbox.mounts import list_private_directories
 from factorywager.addons.sandbox.system import SYSTEM_DIRECTORIES
 from factorywager.errors import ArgumentValueError
 from factorywager.project.location import is_within
-from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.reading import decode_losslessly, read_regular_file
 
 from .installers import CARGO, NODE, PYTHON, identify_installer
 
@@ -28,7 +28,7 @@ _MAX_FILE_BYTES: Final = 1 << 22  # bytes of a configuration file
 def read_text(path: str) -> str:
     """Return a regular file's text, or nothing.  It follows no link in the last component, and waits for no pipe."""
     try:
-        return read_regular_file(path, _MAX_FILE_BYTES).decode("utf-8-sig", "surrogateescape")
+        return decode_losslessly(read_regular_file(path, _MAX_FILE_BYTES))
     except OSError:
         return ""
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from factorywager.system.files.reading import decode_file_text, read_regular_file
+from factorywager.system.files.reading import read_file_text
 
 _BASE_SECTIONS: Final = ("testenv", "env_run_base", "tool.tox.env_run_base")
 _MAX_BYTES: Final = 1 << 20  # bytes of a configuration file
@@ -28,14 +28,14 @@ def _find_sections(folder: str) -> Iterator[str]:
 
     for file in ("tox.ini", "setup.cfg"):
         parser = configparser.ConfigParser(strict=False, interpolation=None)
-        with suppress(OSError, configparser.Error):  # tox reports a damaged file
-            parser.read_string(decode_file_text(read_regular_file(os.path.join(folder, file), _MAX_BYTES)))
+        with suppress(configparser.Error):  # tox reports a damaged file
+            parser.read_string(read_file_text(os.path.join(folder, file), _MAX_BYTES))
             for name in parser.sections():
                 if name.startswith("testenv:") and {"pass_env", "passenv"} & set(parser[name]):
                     yield _escape(name)
     for file, path in (("tox.toml", ("env",)), ("pyproject.toml", ("tool", "tox", "env"))):
-        with suppress(OSError, ValueError, KeyError, TypeError, AttributeError):
-            table: Any = tomllib.loads(decode_file_text(read_regular_file(os.path.join(folder, file), _MAX_BYTES)))
+        with suppress(ValueError, KeyError, TypeError, AttributeError):
+            table: Any = tomllib.loads(read_file_text(os.path.join(folder, file), _MAX_BYTES))
             for key in path:
                 table = table[key]
             yield from (".".join([*path, _escape(name)]) for name, keys in table.items() if "pass_env" in keys)

@@ -19,7 +19,7 @@ from factorywager.project.dotenv.syntax.lines import index_lines, make_reference
 from factorywager.project.dotenv.syntax.loaders import TURBO
 from factorywager.project.location import is_within
 from factorywager.project.manifest_file import ManifestChange, lock_project_files
-from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.reading import decode_losslessly, read_regular_file
 from factorywager.system.git import read_committed_file
 
 from .rewriting import replace_lines
@@ -54,7 +54,7 @@ def _rewrite_file(layout: DotenvLayout, file: DotenvFile, names: Collection[str]
     A file stays as it is if git tracks it, if it lies outside of the repository, or if it cannot be written.
     """
     deadline = Deadline(_TIMEOUT)
-    with suppress(FactoryWagerError, OSError, UnicodeError):
+    with suppress(FactoryWagerError, OSError):
         if not is_within(file.real_path, layout.search_root) or not os.access(file.real_path, os.W_OK):
             return False
         if (yield from read_committed_file(file.real_path, deadline)) is not None:
@@ -64,7 +64,7 @@ def _rewrite_file(layout: DotenvLayout, file: DotenvFile, names: Collection[str]
         lock = yield from lock_project_files(deadline)
         with lock:
             before = read_regular_file(file.real_path, MAX_DOTENV_BYTES)
-            lines = index_lines(before.decode("utf-8-sig"))
+            lines = index_lines(decode_losslessly(before))
             comments = [name for name in names if name in lines and lines[name].form == "comment"]
             if comments:
                 references = {name: make_reference(name, turbo=TURBO in layout.table.loaders) for name in comments}

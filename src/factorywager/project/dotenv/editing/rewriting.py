@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from codecs import BOM_UTF8
 from collections.abc import Callable, Iterator, Mapping
 
 from factorywager.project.dotenv.syntax.header import add_header
 from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines, list_disabled
 from factorywager.project.dotenv.values import list_used_variables
+from factorywager.system.files.reading import decode_losslessly, encode_losslessly
 
 
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
@@ -16,7 +16,7 @@ def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
 
     A variable without a line gets one above the first line that is built from it, or else at the end.
     """
-    text = _decode(raw)
+    text = decode_losslessly(raw)
     lacking = texts.keys() - index_lines(text).keys()
     # A line that is commented out keeps its place, since later lines may be built from it.
     for offset in sorted((offset for name, offset in list_disabled(text).items() if name in lacking), reverse=True):
@@ -50,7 +50,7 @@ def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
 
     if appended and rewritten and not rewritten.endswith(("\n", "\r")):
         rewritten += newline
-    return add_header(_encode(rewritten + appended, like=raw))
+    return add_header(encode_losslessly(rewritten + appended, like=raw))
 
 
 def _disable_earlier_lines(text: str, last: DotenvLine, *, is_comment: bool) -> Iterator[tuple[int, int, str]]:
@@ -77,7 +77,7 @@ def rename_link(raw: bytes, old: str, new: str, entry: str) -> bytes:
 
     If the new variable has a line already, the old one is removed.
     """
-    text = _decode(raw)
+    text = decode_losslessly(raw)
     if new in index_lines(text) or new in list_disabled(text):
         return remove_link(raw, old)
 
@@ -90,43 +90,34 @@ def rename_link(raw: bytes, old: str, new: str, entry: str) -> bytes:
 
 def rename_uses(raw: bytes, old: str, new: str) -> bytes:
     """The file in which the lines that are built from a variable use its new name, below that name's link."""
-    text = _decode(raw)
+    text = decode_losslessly(raw)
     spans = sorted(line.span for line in index_lines(text).values() if old in list_used_variables(line.text))
     for begin, end in reversed(spans):
         text = text[:begin] + re.sub(rf"(?<!\\)(\$\{{?){old}\b", rf"\g<1>{new}", text[begin:end]) + text[end:]
     link = index_lines(text).get(new)
     if spans and link is not None and link.refers_to_store and link.span > spans[0]:  # most loaders read top down
         row = text[slice(*link.span)] + ("\r\n" if "\r\n" in text else "\n")
-        text = _decode(remove_link(_encode(text, like=raw), new))
+        text = decode_losslessly(remove_link(encode_losslessly(text, like=raw), new))
         begin = _find_row_start(text, spans[0][0])
         text = text[:begin] + row + text[begin:]
-    return _encode(text, like=raw)
+    return encode_losslessly(text, like=raw)
 
 
 def _edit_link(raw: bytes, name: str, edit: Callable[[str], str]) -> bytes:
     """Apply an edit to the row, with its newline, that has a variable's comment or reference."""
-    text = _decode(raw)
+    text = decode_losslessly(raw)
     line = index_lines(text).get(name)
     offset = list_disabled(text).get(name) if line is None else line.span[0]
     if offset is None or (line is not None and not line.refers_to_store):
         return raw
     begin = _find_row_start(text, offset)
     rest = re.sub(r"\A[^\r\n]*(?:\r\n?|\n)?", lambda row: edit(row[0]), text[begin:])
-    return _encode(text[:begin] + rest, like=raw)
+    return encode_losslessly(text[:begin] + rest, like=raw)
 
 
 def _find_row_start(text: str, offset: int) -> int:
     start = text.rfind("\n", 0, offset) + 1
     return max(start, text.rfind("\r", start, offset) + 1)
-
-
-def _decode(raw: bytes) -> str:
-    return raw.removeprefix(BOM_UTF8).decode(errors="surrogateescape")  # a comment may be in Latin-1
-
-
-def _encode(text: str, *, like: bytes) -> bytes:
-    mark = BOM_UTF8 if like.startswith(BOM_UTF8) else b""
-    return mark + text.encode(errors="surrogateescape")
 
 
 def _format_line(name: str, text: str, *, exported: bool) -> str:
