@@ -83,7 +83,8 @@ _PARSING_APP = "from dotenv import dotenv_values\nprint(dotenv_values('.env').ge
 
 @pytest.mark.parametrize(("options", "value"), [("--profile production", "live-"), ("", "dev-")])
 def test_a_clone_without_the_file_that_its_app_reads_is_told_to_set_up(tmp_path, options, value):
-    server = _clone_on_server(tmp_path, {**_COMPOSE_FILES, "compose.yaml": "", "app.py": _PARSING_APP})
+    files = {name: text for name, text in _FILES.items() if name.startswith(".")}
+    server = _clone_on_server(tmp_path, {**files, "app.py": _PARSING_APP})
     warnings = " ".join(server.fw(f"run {options} --", sys.executable, "app.py").err.split())
     assert re.search(r"dotenv_values [^;]*API_KEY[^;]*; run `fw setup", warnings)
     assert "API_KEY" not in server.fw("run -- echo test").err
