@@ -36,7 +36,7 @@ _OTHER_MANAGERS: Final = ("bun.lock", "bun.lockb", "pnpm-lock.yaml", "pnpm-works
 def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
     """The folders of a project and its apps, by the hook that their loaders need; ``None`` if no hook covers one."""
     tables = list(resolver.manifest.dotenvs)
-    for member in resolver.open_members():
+    for member in resolver.open_imported_members():
         with closing(member):
             tables.append(member.manifest.dotenvs[-1])
     folders: dict[str | None, list[str]] = {}
@@ -56,7 +56,7 @@ def list_app_folders(project: Project) -> list[str]:
 def find_unloadable(resolver: Resolver) -> Flow[dict[str, str]]:
     """The variables of a project and its apps that only `fw run` can deliver, each with the reason. It never asks."""
     outcomes = yield from _resolve_deliverable(resolver)
-    for member in resolver.open_members():
+    for member in resolver.open_imported_members():
         with closing(member):
             outcomes += yield from _resolve_deliverable(member)
     return {outcome.name: reason for outcome in outcomes if (reason := _explain_unloadable(outcome))}

@@ -163,7 +163,7 @@ class HintBuilder:
             yield from filter(None, (self._load_project(directory, selection) for selection in selections))
             if not self._may_change_folder:
                 return
-            directories += [member for member in default.manifest.members if member not in directories]
+            directories += [member for member in default.list_apps() if member not in directories]
 
     def _load_project(self, directory: str | None, profiles: Sequence[str]) -> Project | None:
         key = (directory, tuple(profiles))

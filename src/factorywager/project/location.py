@@ -61,6 +61,13 @@ def may_have_project(directory: str) -> bool:
     ) or bool(find_imported_file(folders, parents=folders[:1]))
 
 
+def has_manifest(folder: str) -> bool:
+    """Whether a folder itself has a possible manifest."""
+    if os.path.lexists(os.path.join(folder, MANIFEST_NAME)):
+        return True
+    return os.path.isdir(folder) and _may_have_tool_table(os.path.join(folder, PYPROJECT))
+
+
 def is_manifest(path: str, raw: bytes) -> bool:
     """Whether a factorywager.toml or pyproject.toml with these contents may be a manifest."""
     return os.path.basename(path) != PYPROJECT or _TABLE in raw

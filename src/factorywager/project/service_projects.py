@@ -32,6 +32,7 @@ def map_services_to_projects(folder: str | None, selected: Sequence[str]) -> dic
     selected_profiles = tuple(selected)
     # Each item is a directory and the profiles to load it with. The loop appends the items that it discovers.
     queue: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected_profiles), (folder, ())]
+    queued = set(queue)
     for directory, profiles in queue:
         with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
             project = load_project(directory, profiles, os.environ, __version__)
@@ -41,11 +42,11 @@ def map_services_to_projects(folder: str | None, selected: Sequence[str]) -> dic
             for profile in project.profiles:
                 if profile != "default":
                     discovered.append((directory, (profile,)))
-            for member in project.manifest.members:
+            # Every app and profile has the same apps, unless it lists more of its own.
+            for member in project.list_member_folders() if directory != folder else project.list_apps():
                 discovered += [(member, selected_profiles), (member, ())]
-            for item in discovered:
-                if item not in queue:
-                    queue.append(item)
+            queue += [item for item in dict.fromkeys(discovered) if item not in queued]
+            queued.update(discovered)
     return projects
 
 

@@ -50,6 +50,6 @@ def _list_inputs(resolver: Resolver) -> Iterator[str]:
     yield from resolver.project.source_files
     for layout in resolver.dotenv.layouts:
         yield from (file.path for file in layout.select_modes().imported)
-    for member in resolver.open_members():
+    for member in resolver.open_imported_members():
         with closing(member):
             yield from (file.path for file in member.dotenv.layouts[-1].imported)

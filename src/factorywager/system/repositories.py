@@ -69,6 +69,21 @@ def find_repository(top: str) -> str | None:
         return None
 
 
+def locate_index(directory: str) -> str | None:
+    """The path of git's index for the worktree that has a directory; ``None`` outside of one.
+
+    Raises:
+        OSError: the ``.git`` file cannot be read.
+    """
+    top = find_worktree_root(directory)
+    if top is None:
+        return None
+    git_dir = os.path.join(top, ".git")
+    if not os.path.isdir(git_dir):
+        git_dir = os.path.join(top, _first_line(git_dir).removeprefix(_TARGET))
+    return os.path.join(git_dir, "index")
+
+
 def resolve_git_file(git_file: str) -> str | None:
     """The repository that a ``.git`` file leads to; ``None`` if there is none.
 

@@ -138,11 +138,11 @@ def test_closing_the_resolver_closes_the_stores_that_it_opened_for_sources(
 # --- apps and profiles ----------------------------------------------------------------------
 
 
-def test_open_members_skips_monorepo_apps_that_are_missing_or_not_imported(repo: Repository) -> None:
+def test_open_imported_members_skips_monorepo_apps_that_are_missing_or_not_imported(repo: Repository) -> None:
     repo.add(f'members = ["web", "plain", "absent"]\n{PROFILES}[secrets.KEY]', {".env": STORED_LINE})
     repo.add("[secrets.OTHER]", {".env": "OTHER=typed"}, "web", "shop.web")
     repo.add("[secrets.URL]", None, "plain", "shop.plain")
-    (member,) = repo.open(profile="test").open_members()
+    (member,) = repo.open(profile="test").open_imported_members()
     assert member.manifest.service == "shop.web"
     assert "test" in member.manifest.profiles
 

@@ -147,7 +147,7 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
     from factorywager.project.dotenv.grouping import group_warnings
 
     with closing(current.create_resolver(session, project)) as resolver:
-        for member in resolver.open_members():
+        for member in resolver.open_imported_members():
             with closing(member):
                 own = set(member.manifest.dotenvs[-1].variables)
                 shared = [name for name in variables if name not in own]

@@ -84,7 +84,7 @@ def _list_projects(session: Session, team_path: str) -> list[Project]:
         here = current.load_project(session, ())
         here.require_checked_out()
         projects[here.directory] = here
-        members = here.manifest.members
+        members = here.list_apps()
 
     top = os.path.dirname(identify_path(team_path))
     paths = session.run(list_files_named(top, (MANIFEST_NAME, PYPROJECT), session.start_deadline()))

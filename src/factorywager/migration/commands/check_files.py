@@ -26,7 +26,7 @@ def check_turborepo(session: Session) -> ConflictError | None:
     """The error for an entry that the turbo.json of the project, or of one of its apps, lacks."""
     resolver = current.resolver(session)
     layouts = list(resolver.dotenv.layouts)
-    for member in resolver.open_members():
+    for member in resolver.open_imported_members():
         with closing(member):
             layouts += member.dotenv.layouts[-1:]
     return find_turbo_problem([layout.table for layout in layouts], layouts[0].search_root) if layouts else None

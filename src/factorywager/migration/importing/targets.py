@@ -190,5 +190,5 @@ def _choose_service(
 
 def _list_members(project: Project, excluded: str) -> list[str]:
     """The services of a project's members."""
-    folders = [folder for folder in project.manifest.members if folder != excluded and os.path.isdir(folder)]
+    folders = [folder for folder in project.list_apps() if folder != excluded]
     return [member.manifest.service for member in map(find_project, folders) if member is not None]

@@ -198,7 +198,7 @@ class InheritedEnvironment:
         if not self.replaceable:
             return []
         names: set[str] = set()
-        for app in (resolver, *resolver.open_members()):
+        for app in (resolver, *resolver.open_imported_members()):
             declarations = app.manifest.declarations
             names.update(
                 declarations, (declaration.file.variable for declaration in declarations.values() if declaration.file)

@@ -36,7 +36,7 @@ def plan_checkout_record(folder: str, service: str) -> ManifestChange | None:
 
 def plan_project_records(project: Project) -> list[ManifestChange]:
     """Like `plan_checkout_record`, also for the monorepo's top and apps, whose services may be named after packages."""
-    services = {app.directory: app.manifest.service for app in (project, *map(_load_project, _list_members(project)))}
+    services = {app.directory: app.manifest.service for app in (project, *map(_load_project, project.list_apps()))}
     services.setdefault(project.root, project.manifest.document["services"][0])
     return list(filter(None, (plan_checkout_record(*record) for record in services.items())))
 
@@ -56,17 +56,13 @@ def is_in_own_checkout(directory: str) -> bool:
 
 def is_own_project(project: Project) -> bool:
     """Whether the manifests name the services on record, so that a changed one cannot reach other secrets."""
-    members = _list_members(project)
+    members = project.list_apps()
     submodules = [member for member in members if find_worktree_root(member) == member]
     records: dict[str, set[str]] = {}
     for directory in (project.directory, *submodules):
         for folder, service in _list_records(directory):
             records.setdefault(folder, set()).add(service)
     return all(_matches_records(app, records) for app in (project, *map(_load_project, members)))
-
-
-def _list_members(project: Project) -> list[str]:
-    return [member for member in project.manifest.members if os.path.isdir(member) and may_have_project(member)]
 
 
 def _matches_records(project: Project, records: dict[str, set[str]]) -> bool:

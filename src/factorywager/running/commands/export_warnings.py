@@ -36,7 +36,7 @@ def report_member_origins(session: Session, resolver: Resolver, exported: Collec
         return
     # Where the root and an app have the same variable, the plain one has the root's value.
     of_members = {*exported} - {*resolver.manifest.declarations, *resolver.list_settings()}
-    for member in resolver.open_members():
+    for member in resolver.open_imported_members():
         with closing(member):
             report_export_origins(session, member, of_members)
 

@@ -94,7 +94,7 @@ def _list_files_by_folder(session: Session, main: str, top: str, missing: Sequen
 
 def _list_missing_paths(resolver: Resolver) -> list[str]:
     layouts = list(resolver.dotenv.layouts)
-    for member in resolver.open_members():
+    for member in resolver.open_imported_members():
         with closing(member):
             layouts += member.dotenv.layouts
     paths = [layout.resolve_path(name) for layout in layouts for name in layout.table.files]

@@ -1,0 +1,145 @@
+"""Which folders are a workspace's apps, and which of them is a copy of another.
+
+``members`` marks a workspace's root, and lists the apps that `fw import` has seen. Any other folder below the root
+that has a manifest is an app too, so renaming, moving, adding or deleting one needs no command.
+
+Being an app grants nothing: `ServiceGuard` and `Trust` judge each manifest by itself.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.model import __version__
+from factorywager.model.paths import format_path, identify_path, make_relative_path
+
+from .app_search import find_unlisted_manifests
+from .location import has_manifest, is_within
+
+if TYPE_CHECKING:
+    from .project import Project
+
+# A manifest in such a folder is a fixture or a template.
+_SAMPLE_FOLDERS: Final = frozenset(
+    {"test", "tests", "__tests__", "testdata", "fixtures", "__fixtures__", "example", "examples", "template",
+     "templates", "node_modules", "vendor"}
+)  # fmt: skip
+
+
+def find_apps(project: Project, *, is_thorough: bool = False) -> list[str]:
+    """Return the folders of all apps in a project's workspace, the listed ones first. A sparse checkout lacks some.
+
+    Args:
+        is_thorough: whether to search all untracked folders too, which may take as long as the rest of `fw run`.
+            Later calls know the apps that this finds.
+    """
+    listed = list(dict.fromkeys(project.manifest.members))
+    if not listed:
+        return []
+
+    missing = {folder for folder in listed if not has_manifest(folder)}
+    candidates = find_unlisted_manifests(project.root, listed, missing, is_thorough=is_thorough)
+    unlisted = [folder for folder in candidates if _is_app(project, folder, missing)]
+
+    absent = {folder for folder in missing if not _is_on_other_branch(folder, unlisted)}
+    return [folder for folder in (*listed, *unlisted) if folder not in absent]
+
+
+def find_apps_below(project: Project) -> list[str]:
+    """Return the folders of the apps below a project's own. In an app's folder, nothing is searched."""
+    below = os.path.join(project.directory, "")
+    if not any(folder.startswith(below) for folder in project.manifest.members):
+        return []
+    return [folder for folder in find_apps(project) if folder.startswith(below)]
+
+
+def find_original(app: Project) -> str | None:
+    """Return the folder of the app whose service this unlisted one has; ``None`` if it is no copy.
+
+    Two listed apps with one service share it on purpose. A renamed app is no copy, because its old folder is gone. If
+    it was copied too, nothing tells the two apart, and each counts as a copy of the other.
+    """
+    listed = app.manifest.members
+    if not listed or app.directory in listed or any(is_within(folder, app.directory) for folder in listed):
+        return None
+
+    # An app without a service of its own uses the root's, like every other such app.
+    service = app.manifest.document["services"][-1]
+    parent = _load(os.path.dirname(app.directory))
+    if parent is None or service in parent.manifest.document["services"]:
+        return None
+
+    if app.directory in map(identify_path, listed):  # through a link
+        return None
+
+    for other in filter(None, map(_load, filter(has_manifest, find_apps(app)))):
+        if other.directory != app.directory and other.manifest.document["services"][-1] == service:
+            return other.directory
+    return None
+
+
+def find_copy_error(app: Project) -> ConflictError | None:
+    """Return the error for a command that would treat a copied app as its original; ``None`` if it is no copy."""
+    original = find_original(app)
+    if original is None:
+        return None
+    copy, other = (format_path(make_relative_path(folder, app.root)) for folder in (app.directory, original))
+    return ConflictError(
+        f"{copy} is a copy of {other}, and still uses that app's secrets",
+        hint="run `fw import` to give it its own secrets, with the same values",
+    )
+
+
+def _is_app(project: Project, folder: str, missing: Collection[str]) -> bool:
+    """Whether an unlisted folder with a manifest is an app."""
+    listed = project.manifest.members
+    # A manifest between the root and its apps has what they share.
+    if any(is_within(member, folder) for member in listed):
+        return False
+    if _is_sample(project, folder, missing):
+        return False
+
+    app = _load(folder)
+    # A broken manifest may be a template, and must not stop the others. A renamed app's has to be reported.
+    if app is None:
+        return bool(missing)
+    # With `root = true`, or as another repository, a folder does not inherit the list.
+    if set(listed).isdisjoint(app.manifest.members):
+        return False
+    return folder not in map(identify_path, listed)
+
+
+def _is_sample(project: Project, folder: str, missing: Collection[str]) -> bool:
+    parent, name = os.path.split(folder)
+    # Beside the listed apps, as in apps/templates, any name is an app's.
+    if parent != project.root and parent in map(os.path.dirname, project.manifest.members):
+        return False
+    # A listed app has moved here.
+    if name in map(os.path.basename, missing):
+        return False
+    return not _SAMPLE_FOLDERS.isdisjoint(make_relative_path(folder, project.root).split(os.sep))
+
+
+def _is_on_other_branch(folder: str, unlisted: Sequence[str]) -> bool:
+    """Whether a listed folder without a manifest is an imported app whose manifest only another branch has."""
+    if not os.path.isdir(folder):
+        return False
+    app = _load(folder)
+    if app is None or app.directory != identify_path(folder):
+        return False
+
+    # After a pulled rename, the ignored dotenv file stays in the old folder.
+    others = filter(None, map(_load, unlisted))
+    return all(other.manifest.service != app.manifest.service for other in others)
+
+
+def _load(folder: str) -> Project | None:
+    from .project import load_project
+
+    with suppress(FactoryWagerError):
+        return load_project(folder, (), os.environ, __version__)
+    return None
