@@ -191,8 +191,8 @@ WRITING = (
 HISTORY = {"middleware.history.store"}
 # Whether the service is that of a project at hand, in which a secret has its variable's name too.
 LABELS = {
-    "cli.entries.labels", "cli.entries.naming", "model.plurals", "model.stored_format", "stores.spelling",
-    "cli.project", "cli.project.current", "project", "project.folder_services", "project.location",
+    "cli.entries", "cli.entries.labels", "cli.entries.naming", "model.plurals", "model.stored_format",
+    "stores.spelling", "cli.project", "cli.project.current", "project", "project.folder_services", "project.location",
 }  # fmt: skip
 STORES = (
     "stores.secret_service",
@@ -225,6 +225,7 @@ KINDS = {
         ENTRIES
         | HISTORY
         | LABELS
+        | {"cli.changes"}
         | {"cli.secrets.deleting", "cli.changes.reference_warnings", "model.plurals", "records", "records.deletions"},
     ),
     "list": (

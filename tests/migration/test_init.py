@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
+from factorywager.formats.structured.toml_editing import UneditableTomlError
 from factorywager.formats.structured.toml_writing import format_toml_value
 from factorywager.project.kinds.inference import infer_type
 from factorywager.project.kinds.registry import parse_type
 from factorywager.project.manifest.writing import (
-    UneditableManifestError,
     add_declarations,
     format_declaration,
 )
@@ -451,7 +451,7 @@ def test_add_declarations_preserves_the_existing_manifest_data(text: str) -> Non
 
 
 def test_add_declarations_rejects_an_inline_secrets_table() -> None:
-    with pytest.raises(UneditableManifestError):
+    with pytest.raises(UneditableTomlError):
         add_declarations("secrets = { A = {} }\n", {"B": {}})
 
 

@@ -5,10 +5,17 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
-from typing import Any, Final, Literal, cast
+from typing import Any, Final, Literal
 
 from factorywager.errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
 from factorywager.flow import Deadline, Flow
+from factorywager.formats.structured.toml_editing import (
+    UneditableTomlError,
+    get_value,
+    insert_items,
+    parse_document,
+    set_value,
+)
 from factorywager.formats.structured.toml_writing import format_toml_value
 from factorywager.model.home import state_directory
 from factorywager.model.named_tuple import NamedTuple
@@ -20,7 +27,7 @@ from factorywager.system.files.reading import FileKind
 
 from .location import MANIFEST_NAME, PYPROJECT
 from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
-from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list, set_keys
+from .manifest.writing import add_declarations, set_keys
 
 _KIND: Final = FileKind(
     "a manifest",
@@ -161,24 +168,19 @@ class ManifestFile(NamedTuple):
         """
         try:
             return self.plan_change(add_declarations(self.text, declarations, self.parent_tables))
-        except UneditableManifestError as error:
+        except UneditableTomlError as error:
             hint = f"add a [secrets.{next(iter(declarations))}] table manually"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 
     def plan_variable(self, variable: str, keys: Mapping[str, Any]) -> ManifestChange:
         """Like `plan_declarations` for one variable, which ``[dotenv]`` then governs too."""
-        import tomllib
-
         change = self.plan_declarations({variable: keys})
-        table: Any = tomllib.loads(self.text.replace("\r\n", "\n"))
-        path = (*self.parent_tables, "dotenv", "variables")
-        for name in path:
-            table = table.get(name)
-            if table is None:  # without that list, it governs every variable
-                return change
+        table = (*self.parent_tables, "dotenv")
+        if "variables" not in get_value(parse_document(self.text), table):  # it then governs every variable
+            return change
         try:
-            return self.plan_change(append_to_list(change.after.decode(), path, variable))
-        except UneditableManifestError as error:
+            return self.plan_change(insert_items(change.after.decode(), (*table, "variables"), [variable]))
+        except UneditableTomlError as error:
             hint = f"declare {variable} manually, and add it to `variables` under [dotenv]"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 
@@ -186,7 +188,7 @@ class ManifestFile(NamedTuple):
         """The change that sets keys of an existing declaration; raises as `plan_declarations`."""
         try:
             return self.plan_change(set_keys(self.text, (*self.parent_tables, "secrets", variable), keys))
-        except UneditableManifestError as error:
+        except UneditableTomlError as error:
             raise ConflictError(f"{self.display_path}: {error}", hint=f"edit [secrets.{variable}] manually") from None
 
     def plan_request_rule(self, variable: str, request: str, position: str = "") -> ManifestChange:
@@ -204,11 +206,11 @@ class ManifestFile(NamedTuple):
         lists = [path for path, place in tree.places.items() if f"{place.line}:{place.column}" == position]
         try:
             if lists:
-                return self.plan_change(append_to_list(self.text, cast("tuple[str, ...]", lists[0]), request))
+                return self.plan_change(insert_items(self.text, lists[0], [request]))
             if table in tree.places:
-                return self.plan_change(add_key(self.text, table, "requests", [request]))
+                return self.plan_change(set_value(self.text, (*table, "requests"), [request]))
             return self.plan_declarations({variable: {"requests": [request]}})
-        except UneditableManifestError as error:
+        except UneditableTomlError as error:
             hint = f"add {format_toml_value(request)} to `requests` under [secrets.{variable}] manually"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 

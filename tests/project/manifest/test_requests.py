@@ -105,7 +105,7 @@ _NEW = "POST b.test/x"
         ),
         (
             '[secrets.A]\nabout = """\nx\n"""\ntags = [\n"t",\n]\n[secrets.A.as]\nfile = "f"\n',
-            f'[secrets.A]\nabout = """\nx\n"""\nrequests = ["{_NEW}"]\ntags = [\n"t",\n]\n[secrets.A.as]\nfile = "f"\n',
+            f'[secrets.A]\nabout = """\nx\n"""\ntags = [\n"t",\n]\nrequests = ["{_NEW}"]\n[secrets.A.as]\nfile = "f"\n',
         ),
         ("[secrets]\nA = { required = false }\n", f'[secrets]\nA = {{ required = false, requests = ["{_NEW}"] }}\n'),
         ("[secrets.B]\n", f'[secrets.A]\nrequests = ["{_NEW}"]\n\n[secrets.B]\n'),
@@ -140,8 +140,8 @@ def test_plan_request_rule_edits_a_secret_declared_as_an_inline_table() -> None:
     assert file.plan_request_rule("A", _NEW).after.decode() == f'[secrets]\nA = {{ requests = ["{_NEW}"] }}\nB = {{}}\n'
 
 
-def test_plan_request_rule_raises_conflict_error_for_a_nested_inline_table() -> None:
-    file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = { tags = [] } }\n")
+def test_plan_request_rule_raises_conflict_error_if_only_a_subtable_declares_the_secret() -> None:
+    file = ManifestFile("/p/factorywager.toml", (), b'[secrets.A.as]\nfile = "f"\n')
     with pytest.raises(ConflictError, match="cannot edit the file automatically") as caught:
         file.plan_request_rule("A", _NEW)
     assert _NEW in (caught.value.hint or "")

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.formats.structured.toml_editing import UneditableTomlError
 from factorywager.project.manifest.team_source import add_team_source
-from factorywager.project.manifest.writing import UneditableManifestError
 from harness.command_line import CommandLine
 from harness.printenv import PRINTENV
 
@@ -111,7 +111,7 @@ def test_team_init_dry_run_leaves_the_manifest_unchanged(command: CommandLine) -
 
 
 def test_team_init_succeeds_with_a_warning_if_the_manifest_is_uneditable(command: CommandLine) -> None:
-    (command.directory / "factorywager.toml").write_text('project = { name = "p" }\ndefaults = { secret = true }\n')
+    (command.directory / "factorywager.toml").write_text('project = { name = "p" }\nsources = {}\n')
     done = command.fw("team init alice")
     assert "could not add the team file to the manifest: factorywager.toml: cannot edit the file" in done.err
     assert "add [sources.team]" in done.err
@@ -122,6 +122,7 @@ def test_team_init_succeeds_with_a_warning_if_the_manifest_is_uneditable(command
     [
         "",
         '[secrets.A]\nabout = "x" # y\n',
+        "defaults = { secret = true }\n",
         '[project]\r\nname = "p"\r\n\r\n[defaults]\r\nsecret = false # y\r\n# of A\r\n[secrets.A]\r\n',
         '[defaults]\nchain = [\n  "store",\n  { source = "env", on_failure = "next" }, # x\n]\n[sync.a]\nstore = "b"\n',
         '[sources]\na = { kind = "env" }\n[secrets]\nA = {}\n',
@@ -139,10 +140,10 @@ def test_add_team_source_preserves_the_rest_of_the_manifest(text: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "text", ["defaults = { secret = true }\n", "[defaults]\nchain = []\n", '[sources.team]\nkind = "openbao"\n']
+    "text", ["sources = {}\n", '[[defaults.chain]]\nsource = "env"\n', '[sources.team]\nkind = "openbao"\n']
 )
 def test_add_team_source_rejects_an_uneditable_manifest(text: str) -> None:
-    with pytest.raises(UneditableManifestError):
+    with pytest.raises(UneditableTomlError):
         add_team_source(text)
 
 

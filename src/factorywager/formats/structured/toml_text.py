@@ -8,7 +8,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 TomlPath: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
 
-_SPACE: Final = re.compile(r"(?:[ \t\r\n]+|#[^\n]*)*")
+_SPACE: Final = re.compile(r"(?:[ \t\r\n\ufeff]+|#[^\n]*)*")
 _STRING: Final = re.compile(r'"""(?:[^\\]|\\.)*?"{3,5}|\'\'\'.*?\'{3,5}|"(?:[^"\\]|\\.)*"|\'[^\']*\'', re.DOTALL)
 _BARE: Final = re.compile(r"[A-Za-z0-9_-]+")
 _DATE_TIME: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}:[^\s,\]}#]*")
@@ -30,6 +30,21 @@ class TomlLeaf(NamedTuple):
     is_text: bool
 
 
+class TomlStatement(NamedTuple):
+    """A header, or a key with its value.
+
+    Attributes:
+        begin, end: its span in the text.
+        table: the table that a header opens, or the one from which a key counts: the header's, or an inline table.
+        path: the key's whole path; for a header, the same as ``table``.
+    """
+
+    begin: int
+    end: int
+    table: TomlPath
+    path: TomlPath
+
+
 def describe_toml_error(message: str) -> str:
     """Rewrite a `tomllib` error message to start in lower case and to quote nothing from the file.
 
@@ -45,13 +60,20 @@ def describe_toml_error(message: str) -> str:
 class TomlWalk:
     """Scans a document that `tomllib` has accepted, and records the offsets of its keys and values.
 
+    Its attributes are complete after `leaves`.
+
     Attributes:
-        key_offsets: the first position of each key, table and element; complete after `leaves`.
+        key_offsets: the first position of each key, table and element.
+        spans: the start and end of each value, including arrays and inline tables.
+        statements: in the order in which they end.
     """
 
     def __init__(self, text: str) -> None:
         self.key_offsets: dict[TomlPath, int] = {}
+        self.spans: dict[TomlPath, tuple[int, int]] = {}
+        self.statements: list[TomlStatement] = []
         self._text = text
+        self._token_end = 0  # of the last bracket or value, before the space that follows it
         self._at = 0
         self._lists: dict[TomlPath, int] = {}  # the number of [[path]] so far, minus one
 
@@ -59,12 +81,15 @@ class TomlWalk:
         """Every value that is neither a list nor a table."""
         table: TomlPath = ()
         while not self._at_end():
+            begin = self._at
             if self._consume("[["):
                 table = self._begin_element()
                 self._consume("]]")
+                self.statements.append(TomlStatement(begin, self._token_end, table, table))
             elif self._consume("["):
                 table = self._record_key(self._key())
                 self._consume("]")
+                self.statements.append(TomlStatement(begin, self._token_end, table, table))
             else:
                 yield from self._pair(table)
 
@@ -97,11 +122,14 @@ class TomlWalk:
         return path
 
     def _pair(self, table: TomlPath) -> Iterator[TomlLeaf]:
+        begin = self._at
         path = self._record_key(self._key(), table)
         self._consume("=")
         yield from self._value(path)
+        self.statements.append(TomlStatement(begin, self._token_end, table, path))
 
     def _value(self, path: TomlPath) -> Iterator[TomlLeaf]:
+        begin = self._at
         if self._consume("["):
             count = 0
             while not self._consume("]"):
@@ -114,11 +142,11 @@ class TomlWalk:
                 yield from self._pair(path)
                 self._consume(",")
         else:
-            begin = self._at
             string = _STRING.match(self._text, begin)
             other = string or _DATE_TIME.match(self._text, begin) or _OTHER.match(self._text, begin)
-            self._at = other.end() if other else len(self._text)
+            self._at = self._token_end = other.end() if other else len(self._text)
             yield TomlLeaf(path, begin, self._at, string is not None)
+        self.spans[path] = begin, self._token_end
 
     def _key(self) -> list[tuple[str, int]]:
         """The parts of a key, and where each begins."""
@@ -145,10 +173,18 @@ class TomlWalk:
         self._space()
         if not self._text.startswith(token, self._at):
             return False
-        self._at += len(token)
+        self._at = self._token_end = self._at + len(token)
         self._space()
         return True
 
     def _at_end(self) -> bool:
         self._space()
         return self._at >= len(self._text)
+
+
+def walk_document(text: str) -> TomlWalk:
+    """Return a walk that has reached the end of the document."""
+    walk = TomlWalk(text)
+    for _ in walk.leaves():
+        pass
+    return walk

@@ -13,9 +13,24 @@ _BARE_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")
 _UNDECODED_BYTE: Final = re.compile(r"[\ud800-\udfff]")  # as Python decodes a path that is not UTF-8
 
 
+class TomlSource:
+    """A value that is already written as TOML, in a layout of the caller's choice."""
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+
+    def __str__(self) -> str:
+        return self._text
+
+
 def write_document(table: Mapping[str, object]) -> str:
     """Return a table as TOML, with one line for each key. Nested tables are inline."""
     return "".join(f"{pair}\n" for pair in _list_pairs(table))
+
+
+def format_toml_header(table: Sequence[str]) -> str:
+    """Return the line that opens a table, without a newline."""
+    return f"[{'.'.join(map(format_toml_key, table))}]"
 
 
 def format_toml_key(name: str) -> str:

@@ -157,11 +157,9 @@ def _unwrap_server(path: KeyPath, config: McpConfig) -> McpConfig:
     if not server.has_command_array:
         config = _set_string(config, server.get_argv_path(0), server.argv[count])
     array, text = server.get_argv_path(1)[:-1], config.text
-    if config.is_toml:
-        text = toml_editing.delete_strings(text, array, count)
-    else:
-        for _ in range(count):
-            text = json_editing.delete_value(text, (*array, 0))
+    delete = toml_editing.delete_value if config.is_toml else json_editing.delete_value
+    for _ in range(count):
+        text = delete(text, (*array, 0))
     return config.reparse(text)
 
 
@@ -170,7 +168,7 @@ def _get_server(config: McpConfig, path: KeyPath) -> McpServerEntry:
 
 
 def _set_string(config: McpConfig, path: KeyPath, value: str) -> McpConfig:
-    edit = toml_editing.replace_string if config.is_toml else json_editing.set_value
+    edit = toml_editing.set_value if config.is_toml else json_editing.set_value
     return config.reparse(edit(config.text, path, value))
 
 
@@ -180,10 +178,14 @@ def _insert_words(config: McpConfig, server: McpServerEntry, index: int, words: 
 
 
 def _insert_strings(config: McpConfig, array: KeyPath, index: int, words: Sequence[str]) -> McpConfig:
+    elements = _get_server(config, array[:-1]).entry.get(str(array[-1]))
+    if config.is_toml and elements is None:
+        return config.reparse(toml_editing.set_value(config.text, array, words, after="command"))
     if config.is_toml:
-        return config.reparse(toml_editing.insert_strings(config.text, array, index, words, "command"))
+        return config.reparse(toml_editing.insert_items(config.text, array, words, index))
+
     # The editor sets single values, so a marker takes the place of all the words; comments in the array stay.
-    marker, elements = os.urandom(16).hex(), _get_server(config, array[:-1]).entry.get(str(array[-1]))
+    marker = os.urandom(16).hex()
     if elements:
         words = [*words, elements[index]] if index < len(elements) else [elements[-1], *words]
         text = json_editing.set_value(config.text, (*array, min(index, len(elements) - 1)), marker)

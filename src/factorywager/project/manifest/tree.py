@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from factorywager.formats.structured.toml_text import TomlPath, TomlWalk, describe_toml_error
+from factorywager.formats.structured.toml_text import TomlPath, describe_toml_error, walk_document
 from factorywager.model.named_tuple import NamedTuple
 
 from .problem import FilePosition, ManifestProblem
@@ -70,9 +70,7 @@ def parse_manifest(raw: bytes, file: str) -> ManifestTree | ManifestProblem:
     if _measure_depth(values) > _MAX_DEPTH:
         return ManifestProblem(FilePosition(file), f"tables are nested too deeply (limit: {_MAX_DEPTH} levels)")
     values = _stringify_dates(values)
-    walk = TomlWalk(text)
-    for _ in walk.leaves():
-        pass
+    walk = walk_document(text)
     line_starts = [0, *(newline.end() for newline in re.finditer("\n", text))]
     return ManifestTree(
         file, values, {path: _locate_offset(file, line_starts, offset) for path, offset in walk.key_offsets.items()}

@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.formats.structured.toml_editing import UneditableTomlError
 from factorywager.formats.structured.toml_writing import format_toml_value
 from factorywager.model import Ref
 from factorywager.model.ref import variable_to_entry_name
 from factorywager.project.manifest.compiled import Manifest
 from factorywager.project.manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
-from factorywager.project.manifest.writing import UneditableManifestError
 from factorywager.project.manifest_file import find_manifest_in
 from factorywager.stores.team import storage
 from factorywager.stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
@@ -39,7 +39,7 @@ def connect_team_file(directory: str, *, dry_run: bool = False) -> str:
         raise ConflictError(f"no manifest found in the directory of {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
     try:
         text = add_team_source(file.text, file.parent_tables)
-    except (UneditableManifestError, ValueError) as error:
+    except (UneditableTomlError, ValueError) as error:
         raise ConflictError(f"{file.display_path}: {error}", hint=MANUAL_SETUP_HINT) from None
     file.plan_change(text).write(dry_run=dry_run)
     return file.display_path

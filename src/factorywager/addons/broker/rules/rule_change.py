@@ -6,20 +6,19 @@ import os
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError
+from factorywager.formats.structured.toml_editing import UneditableTomlError, delete_value, get_value, insert_items
 from factorywager.model import __version__
 from factorywager.project.location import resolve_start_directory
 from factorywager.project.manifest import profiles
 from factorywager.project.manifest.tree import ManifestTree, parse_manifest
-from factorywager.project.manifest.writing import UneditableManifestError, append_to_list, set_keys
+from factorywager.project.manifest.writing import set_keys
 from factorywager.project.manifest_file import ManifestChange, ManifestFile, find_nearest_manifest, read_manifest_file
 from factorywager.project.manifest_search import ManifestSearch
 from factorywager.project.project import Project, load_project
 from factorywager.project.trust import Trust
-
-from .list_editing import remove_from_list
 
 
 class RuleChange(NamedTuple):
@@ -104,11 +103,11 @@ def plan_host(project: Project, host: str) -> RuleChange:
     table = (*file.parent_tables, "agents")
     try:
         text = (
-            append_to_list(file.text, (*table, "hosts"), host)
+            insert_items(file.text, (*table, "hosts"), [host])
             if places
             else set_keys(file.text, table, {"hosts": [host]})
         )
-    except UneditableManifestError as error:
+    except UneditableTomlError as error:
         hint = f'add "{host}" to `hosts` under [agents] manually, then run `fw allow`'
         raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None
     return RuleChange("", host, file, file.plan_change(text))
@@ -165,9 +164,13 @@ def _plan_removal(name: str, place: str, spellings: Sequence[str]) -> RuleChange
     tree = parse_manifest(file.raw, file.path)
     assert isinstance(tree, ManifestTree)  # it is part of a project that was compiled
     path = next(key for key, position in tree.places.items() if place.endswith(f":{position.line}:{position.column}"))
+
+    text = file.text
     try:
-        text = remove_from_list(file.text, cast("tuple[str, ...]", path), spellings)
-    except UneditableManifestError as error:
+        for index, item in reversed(list(enumerate(get_value(tree.values, path)))):
+            if item in spellings:
+                text = delete_value(text, (*path, index))
+    except UneditableTomlError as error:
         hint = f'remove "{spellings[0]}" from the list at {place} manually, then run `fw allow`'
         raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None
     return RuleChange(name, spellings[0], file, file.plan_change(text), spellings)

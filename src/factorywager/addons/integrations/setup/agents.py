@@ -135,7 +135,7 @@ class AgentIntegration:
         if _NAME not in servers:
             return text
         if self._name == "codex":
-            return codex.remove_entry(text, path)
+            return codex.remove_entry(text)
         text = delete_value(text, (key, _NAME) if len(servers) > 1 else (key,))
         is_bare = load_json(text) == load_json(self._layout.empty) and blank_comments(text) == text
         return "{}\n" if is_bare else text

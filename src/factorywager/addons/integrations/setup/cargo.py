@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from factorywager.errors import ArgumentValueError, CorruptError
 from factorywager.flow import Flow
+from factorywager.formats.structured.toml_editing import has_header, set_value
 from factorywager.formats.structured.toml_writing import format_toml_value
 from factorywager.model.credential_request import format_credential_name
 
@@ -23,8 +24,6 @@ from .change import (
     ToolLogin,
     append_block,
     drop_lines,
-    find_section,
-    insert_below,
     setting_conflict_error,
 )
 from .files import read_text, tool_paths
@@ -68,19 +67,12 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 
     # The provider is named by its path, because an editor that the desktop has started may not have it in PATH.
     provider = program if _PATH.fullmatch(program) else PROGRAM
-    line = f'{_KEY} = ["cargo:token", "{provider}"]'
-    after = append_block(text, f"[registry]\n{line}\n")
-    if providers is not None:
-        after = _DEFAULT.sub(lambda _: line, text)
-    elif "registry" in before:
-        lines = text.splitlines()
-        start = next((number for number, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
-        if start is None:
-            raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
-        after = insert_below(text, start, line)
-
-    wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
-    if _read(after, paths[0]) != wanted:
+    wanted = ["cargo:token", provider]
+    if "registry" not in before:
+        after = append_block(text, f"[registry]\n{_KEY} = {format_toml_value(wanted)}\n")
+    elif providers is not None or has_header(text, ("registry",)):
+        after = set_value(text, ("registry", _KEY), wanted)
+    else:
         raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
     return ToolChange((after, kept), values, warnings=warnings, unmoved=unmoved)
 
@@ -104,8 +96,8 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         token = yield from logins.read(name)
         if token is not None:
             tokens_text = _insert_token(tokens_text or "", table, token)
+            _read(tokens_text, paths[1])  # raises if a new table has made the file invalid
 
-    _read(tokens_text or "", paths[1])  # raises if the new lines have made the file invalid
     return _without_provider(config_text), tokens_text
 
 
@@ -202,13 +194,9 @@ def _find_entry_name(index: str, stored_names: Sequence[str]) -> str | None:
 
 def _insert_token(text: str, table: tuple[str, ...], token: str) -> str:
     """Return the file of tokens with one more in this table, which is added if it is missing."""
-    line = f"token = {format_toml_value(token)}"
-    headers = _spell_table(table)
-    for header in headers:
-        line_number = find_section(text, header)
-        if line_number is not None:
-            return insert_below(text, line_number, line)
-    return append_block(text, f"[{headers[0]}]\n{line}\n")
+    if has_header(text, table):
+        return set_value(text, (*table, "token"), token)
+    return append_block(text, f"[{'.'.join(table)}]\ntoken = {format_toml_value(token)}\n")
 
 
 def _without_provider(text: str) -> str:

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
-import json
-import re
 import tomllib
 from collections.abc import Mapping, Sequence
 from textwrap import wrap
 from typing import Any, Final
 
 from factorywager.errors import CorruptError
-from factorywager.formats.structured.toml_text import TomlWalk
+from factorywager.formats.structured.toml_editing import (
+    UneditableTomlError,
+    add_table,
+    delete_value,
+    has_header,
+    insert_items,
+    set_value,
+)
+from factorywager.formats.structured.toml_writing import TomlSource
 from factorywager.model.agent_variables import FORWARDED_VARIABLES
 
 from .change import ToolChange, setting_conflict_error
@@ -18,11 +24,6 @@ from .change import ToolChange, setting_conflict_error
 TOOL_TIMEOUT: Final = 3660  # seconds; a minute more than the longest `timeout` that the server's tools accept
 
 _TABLE: Final = ("mcp_servers", "factorywager")
-# With the empty line above it, and without the comments above the next table.
-_OWN_TABLE: Final = re.compile(
-    r"""^\n?[ \t]*\[mcp_servers\.["']?factorywager["']?[].].*\n?(?:(?:[ \t]*(?:#.*)?\n)*[ \t]*[^\s[#].*\n?)*""",
-    re.MULTILINE,
-)
 # Without `required`, Codex waits only one second for the server before it sends its first request.
 _SETTINGS: Final = {"required": True, "startup_timeout_sec": 30, "tool_timeout_sec": TOOL_TIMEOUT}
 
@@ -45,23 +46,16 @@ def add_entry(text: str, path: str) -> str:
     Raises:
         ConflictError: the servers are in an inline table, which cannot be extended.
     """
-    gap = "" if not text.strip() else "\n" if text.endswith("\n") else "\n\n"
-    settings = _format_settings({"command": "factorywager", "args": ["mcp"], **_SETTINGS})
-    new = text + _match_newlines(
-        f"{gap}[{'.'.join(_TABLE)}]\n{settings}env_vars = [{_format_names(FORWARDED_VARIABLES)}]\n", text
-    )
+    entry = {"command": "factorywager", "args": ["mcp"], **_SETTINGS, "env_vars": _format_array(FORWARDED_VARIABLES)}
     try:
-        load_toml(new, path)
-    except CorruptError:
+        return add_table(text, _TABLE, entry)
+    except UneditableTomlError:
         raise setting_conflict_error(path, "servers are not defined as [mcp_servers.NAME] tables") from None
-    return new
 
 
-def remove_entry(text: str, path: str) -> str:
+def remove_entry(text: str) -> str:
     """The text without our table and its subtables; unchanged if the server is defined in another way."""
-    wanted, new = load_toml(text, path), _OWN_TABLE.sub("", text)
-    del wanted[_TABLE[0]][_TABLE[1]]
-    return new if {_TABLE[0]: {}} | load_toml(new, path) == wanted else text
+    return delete_value(text, _TABLE) if has_header(text, _TABLE) else text
 
 
 def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
@@ -72,40 +66,27 @@ def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
     known = [variable.get("name") if isinstance(variable, dict) else variable for variable in listed]
     names = [name for name in FORWARDED_VARIABLES if name not in known]
     keys = {*entry, *(["startup_timeout_sec"] if "startup_timeout_ms" in entry else [])}
-    lines = _format_settings({key: value for key, value in _SETTINGS.items() if key not in keys})
-    if not names and not lines:
+    settings = {key: value for key, value in _SETTINGS.items() if key not in keys}
+    if not names and not settings:
         return ToolChange((text,))
-
-    walk = TomlWalk(text.replace("\ufeff", " ", 1))
-    for _ in walk.leaves():
-        pass
-    places = {key: walk.key_offsets[*_TABLE, key] for key in ("command", "env_vars") if key in entry}
-    if any(text[text.rfind("\n", 0, offset) + 1 : offset].strip() for offset in places.values()):
+    if not has_header(text, _TABLE):
         raise setting_conflict_error(
             path, f"the server factorywager is outdated, and is not defined as a [{'.'.join(_TABLE)}] table"
         )
 
-    insertions = {}
-    if "env_vars" not in places:
-        lines += f"env_vars = [{_format_names(names)}]\n"
+    for key, value in settings.items():
+        text = set_value(text, (*_TABLE, key), value)
+    if "env_vars" not in entry:
+        text = set_value(text, (*_TABLE, "env_vars"), _format_array(names))
     elif names:
-        offset = text.index("[", places["env_vars"]) + 1
-        insertions[offset] = _format_names(names).removesuffix("\n" if text[offset] in "\r\n" else "")
-    insertions[text.rfind("\n", 0, places["command"]) + 1] = lines
-
-    new = text
-    for offset in sorted(insertions, reverse=True):
-        new = new[:offset] + _match_newlines(insertions[offset], text) + new[offset:]
-    return ToolChange((new,), advice="The existing entry was out of date; restart codex in this project.")
+        text = insert_items(text, (*_TABLE, "env_vars"), [TomlSource(_wrap_names(names))], index=0)
+    return ToolChange((text,), advice="The existing entry was out of date; restart codex in this project.")
 
 
-def _format_settings(settings: Mapping[str, object]) -> str:
-    return "".join(f"{key} = {json.dumps(value)}\n" for key, value in settings.items())
+def _format_array(names: Sequence[str]) -> TomlSource:
+    return TomlSource(f"[\n  {_wrap_names(names)},\n]")
 
 
-def _format_names(names: Sequence[str]) -> str:
-    return "".join(f"\n  {line}" for line in wrap(" ".join(f'"{name}",' for name in names), 116)) + "\n"
-
-
-def _match_newlines(added: str, text: str) -> str:
-    return added.replace("\n", "\r\n") if "\r\n" in text else added
+def _wrap_names(names: Sequence[str]) -> str:
+    """The items of an array, without a last comma. There are too many for one line."""
+    return "\n  ".join(wrap(" ".join(f'"{name}",' for name in names), 116)).removesuffix(",")
