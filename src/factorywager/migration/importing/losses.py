@@ -17,7 +17,7 @@ from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 from factorywager.project.dotenv.placeholders import find_placeholders
 from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX
 from factorywager.project.dotenv.syntax.loaders import RUNNERS, UNKNOWN
-from factorywager.project.survey.files import read_source
+from factorywager.project.survey.files import read_text
 from factorywager.project.survey.loaders.bare_exports import list_selected_references, selects_nothing
 from factorywager.stores.container_volumes import outlives_vault
 
@@ -143,7 +143,7 @@ def _check_unread_local(file: DotenvFile, moves: Sequence[SecretMove], survey: R
     for reader in survey.find_readers(weaker):
         if reader.loader in RUNNERS or reader.loader == UNKNOWN:
             continue
-        words = set(re.findall(r"\w+", read_source(reader.evidence)))
+        words = set(re.findall(r"\w+", read_text(reader.evidence)))
         reason = (
             f"{reader.title} reads only {format_path(weaker)}, so {format_path(reader.evidence)} does not get it now, "
             f"but then would; if it should, move the line to {format_path(weaker)}, {_AGAIN}"

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.files import read_text, remove_comments
 from factorywager.project.survey.mode_files import is_mentioned, is_spelled_out, list_sources
 from factorywager.project.survey.scripts.modes import TEST, normalize_modes
 
@@ -29,7 +29,7 @@ def list_python_files(
         evidence: the files that are known to call a loader.
     """
     sources = {path for path in (*evidence, *list_sources(table.directory, top)) if path.endswith(".py")}
-    texts = [text for text in map(read_source, sorted(sources)) if ".env." in text and re.search(_LOADER, text)]
+    texts = [text for text in map(read_text, sorted(sources)) if ".env." in text and re.search(_LOADER, text)]
     code = "\n".join(map(remove_comments, texts))
 
     paths = []

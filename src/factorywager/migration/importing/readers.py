@@ -12,19 +12,26 @@ from typing import Final, NamedTuple
 from factorywager.model.paths import identify_path, make_relative_path
 from factorywager.project.dotenv.syntax.file_names import is_example, parse_mode
 from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
-from factorywager.project.location import is_within
-from factorywager.project.survey.files import read_source
+from factorywager.project.survey.files import (
+    WHOLE,
+    Survey,
+    is_project_file,
+    join_paths,
+    match_path,
+    read_folder,
+    read_text,
+)
 from factorywager.project.survey.loaders.code import LANGUAGES, lets_environment_override_viper
 from factorywager.project.survey.loaders.commands import OTHER_PROGRAM
 from factorywager.project.survey.loaders.mentions import DotenvMention, find_mentions
 from factorywager.project.survey.loaders.search import find_uses
 from factorywager.project.survey.loaders.text_readers import is_text_reader
 from factorywager.project.survey.loaders.tools import Tool, identify_shell_tool
+from factorywager.project.survey.loaders.uses import Caveat, LoaderUse
 from factorywager.project.survey.starts.commands import find_compose_files_with_other_env
 from factorywager.project.survey.starts.compose import read_compose_files
 from factorywager.project.survey.starts.record import BrokenStart
 from factorywager.project.survey.starts.search import find_broken_starts
-from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, join_paths, match_path
 
 _EXTERNAL_LOADERS: Final = frozenset(name for name, loader in LOADERS.items() if loader.is_external)
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
@@ -59,28 +66,18 @@ class DotenvReader(NamedTuple):
         return self.tools[0].title if self.tools else self.loader
 
 
-class RepositorySurvey:
-    """What one walk through a repository shows about its dotenv files.
+class RepositorySurvey(Survey):
+    """What the survey of a whole repository shows about its dotenv files.
 
     Args:
         top: the repository's root, or else the folder of the import; absolute.
-
-    Attributes:
-        files: every dotenv file below it, absolute and sorted, including examples and links.  `RepositoryTree` says
-            which folders are skipped, and its module has the limits.
     """
 
     def __init__(self, top: str) -> None:
-        self.top = top
-        self._tree = RepositoryTree(os.path.normpath(top))
-        self.files: list[str] = self._tree.dotenv_files
+        super().__init__(os.path.normpath(top))
+        self.files = self.dotenv_files
         self._runners: dict[str, list[DotenvReader]] = {}
         self._more_mentions: dict[str, Mapping[str, Sequence[DotenvMention]]] = {}
-
-    @property
-    def is_partial(self) -> bool:
-        """Whether the repository is too large to search completely."""
-        return self._tree.is_partial
 
     def list_loadable_files(self) -> list[str]:
         """The files whose values a variable may override.  An example is one only if a loader is given its name."""
@@ -135,16 +132,15 @@ class RepositorySurvey:
 
     def _list_runners_above(self, folder: str) -> Iterator[DotenvReader]:
         """Yield the task runners of a folder and its parents, the nearest first. Each folder is searched once."""
-        for parent in self._tree.list_parents(folder):
+        for parent in self.list_parents(folder):
             if parent not in self._runners:
                 self._runners[parent] = list(self._find_runners(parent))
             yield from self._runners[parent]
 
     def is_loaded_by_library(self, path: str) -> bool:
         """Whether code beside or below this file uses `factorywager.load`, which is no loader that `run` must serve."""
-        folders = [folder for folder in self._tree.folders if is_within(folder, os.path.dirname(path))]
-        files = (file for folder in folders for file in join_paths(folder, self._tree.folders[folder]))
-        return any(_LIBRARY_LOAD.search(read_source(file)) for file in files if file.endswith(".py"))
+        files = self.list_files(below=os.path.dirname(path))
+        return any(_LIBRARY_LOAD.search(read_text(file)) for file in files if file.endswith(".py"))
 
     def find_caveats(self, path: str) -> list[Caveat]:
         """The ways of using this file that `run` cannot serve: those of its readers, and those of other tools."""
@@ -176,7 +172,7 @@ class RepositorySurvey:
 
     def _prefers_file(self, reader: DotenvReader) -> bool:
         # Viper's Unmarshal needs a line in the file for each variable, but may still prefer the variable's value.
-        if reader.loader == "viper" and lets_environment_override_viper(self._tree.read_text(reader.evidence)):
+        if reader.loader == "viper" and lets_environment_override_viper(self.read_text(reader.evidence)):
             return False
         loader = None if reader.loader in _EXTERNAL_LOADERS else LOADERS.get(reader.loader)
         return loader is not None and (loader.overrides or loader.ignores_environment)
@@ -203,9 +199,9 @@ class RepositorySurvey:
     def read_compose_files(self, path: str) -> dict[str, str]:
         """The texts of the Compose files that take values from this file, by path."""
         folders = [os.path.dirname(name) for name in sorted(self._list_names(path)) if os.path.basename(name) == ".env"]
-        beside = [file for folder in folders for file in join_paths(folder, self._tree.folders.get(folder, ()))]
+        beside = [file for folder in folders for file in join_paths(folder, self.folders.get(folder, ()))]
         env_file_users = self.find_env_file_users(path)
-        texts = read_compose_files(self._tree, [*beside, *env_file_users])
+        texts = read_compose_files(self, [*beside, *env_file_users])
         # --env-file replaces the .env beside a Compose file, but not one under `env_file`.
         return {file: texts[file] for file in texts if file in env_file_users or file not in self._with_other_env}
 
@@ -214,7 +210,7 @@ class RepositorySurvey:
         warned = {use.evidence for use in self._find_uses(path) if use.caveat == OTHER_PROGRAM}
         mentions = [mention for mention in self.find_mentions(path) if mention.path not in warned]
         mentions = [mention for mention in mentions if not identify_shell_tool(mention.path)]
-        return [mention for mention in mentions if is_text_reader(self._tree, mention, has_references=has_references)]
+        return [mention for mention in mentions if is_text_reader(self, mention, has_references=has_references)]
 
     def find_exports(self, path: str) -> list[DotenvMention]:
         """The lines that pass this file, or a part of it, to the shell's ``export`` or to ``env``."""
@@ -231,7 +227,7 @@ class RepositorySurvey:
     def _uses(self) -> Mapping[str, Sequence[tuple[int, LoaderUse]]]:
         """Each use with its rank, by the folders of its files."""
         uses = defaultdict(list)
-        for rank, use in enumerate(find_uses(self._tree)):
+        for rank, use in enumerate(find_uses(self)):
             for folder in set(map(os.path.dirname, use.paths)):
                 uses[folder].append((rank, use))
         return uses
@@ -241,14 +237,14 @@ class RepositorySurvey:
         """The starts, by each of their dotenv files."""
         starts = defaultdict(list)
         uses = dict(ranked for folder_uses in self._uses.values() for ranked in folder_uses)
-        for start in find_broken_starts(self._tree, uses.values()):
+        for start in find_broken_starts(self, uses.values()):
             for path in start.paths:
                 starts[path].append(start)
         return starts
 
     @cached_property
     def _with_other_env(self) -> Collection[str]:
-        return find_compose_files_with_other_env(self._tree)
+        return find_compose_files_with_other_env(self)
 
     @cached_property
     def _links(self) -> Mapping[str, Sequence[str]]:
@@ -266,7 +262,7 @@ class RepositorySurvey:
 
     @cached_property
     def _mentions(self) -> Mapping[str, Sequence[DotenvMention]]:
-        return find_mentions(self._tree, self.files, self._files_with_loaders)
+        return find_mentions(self, self.files, self._files_with_loaders)
 
     def _list_all_mentions(self, path: str) -> list[DotenvMention]:
         return [
@@ -278,7 +274,7 @@ class RepositorySurvey:
         if path in self._links.get(identify_path(path), ()):
             return self._mentions
         if path not in self._more_mentions:
-            self._more_mentions[path] = find_mentions(self._tree, [path], self._files_with_loaders)
+            self._more_mentions[path] = find_mentions(self, [path], self._files_with_loaders)
         return self._more_mentions[path]
 
     def _list_passed_to_docker(self, path: str, uses: Sequence[LoaderUse]) -> set[str]:
@@ -312,17 +308,17 @@ class RepositorySurvey:
 
     def _find_runners(self, folder: str) -> Iterator[DotenvReader]:
         """The task runners of a folder that filter the environment."""
-        for name in self._tree.folders.get(folder, ()):
+        for name in self.folders.get(folder, ()):
             path = os.path.join(folder, name)
             if name in ("turbo.json", "turbo.jsonc") and not self._is_loose(path):
                 yield DotenvReader(TURBO, path)
-            elif name in _TOX_FILES and re.search(_TOX_FILES[name], self._tree.read_text(path)):
+            elif name in _TOX_FILES and re.search(_TOX_FILES[name], self.read_text(path)):
                 yield DotenvReader(TOX, path)
 
     def _is_loose(self, path: str) -> bool:
         """Whether a turbo.json leaves the filter off, and no script turns it on."""
-        scripts = self._tree.read_text(os.path.join(os.path.dirname(path), "package.json"))
-        text = self._tree.read_text(path)
+        scripts = self.read_text(os.path.join(os.path.dirname(path), "package.json"))
+        text = self.read_text(path)
         old = '"pipeline"' in text and "passthroughenv" not in text.lower()  # version 1 filters only on request
         loose = re.search(r'(?m)^[ \t{]*"envMode": *"loose"', text) is not None
         return (old or loose) and "--env-mode" not in scripts
@@ -336,7 +332,4 @@ def is_optional_file(path: str) -> bool:
 
 def is_project_folder(folder: str) -> bool:
     """Whether a folder has the files of an app or a package, such as package.json."""
-    try:
-        return any(map(is_project_file, os.listdir(folder)))
-    except OSError:
-        return False
+    return any(map(is_project_file, read_folder(folder, WHOLE).files))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
-from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.files import read_text, remove_comments
 from factorywager.project.survey.loaders.tools import MISE, Tool
 
 from .side_notes import SideNote
@@ -41,7 +41,7 @@ def describe_shell_settings(
             moves_by_settings.setdefault(settings, []).append(move)
 
     for (path, tool), loaded in moves_by_settings.items():
-        text = remove_comments(read_source(path))
+        text = remove_comments(read_text(path))
         if _has_hook(text):
             continue
         files = join_first(list(dict.fromkeys(move.file.display_path for move in loaded)))

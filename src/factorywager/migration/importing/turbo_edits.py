@@ -14,7 +14,7 @@ from factorywager.project.dotenv.syntax.loaders import TURBO
 from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import DotenvTable
 from factorywager.project.manifest_file import ManifestChange
-from factorywager.project.survey.files import read_source
+from factorywager.project.survey.files import read_text
 from factorywager.project.survey.turbo_config import (
     CONFIG_NAMES,
     TurboConfig,
@@ -78,7 +78,7 @@ def _find_obstacle(file: ImportFile, top: str) -> str:
         return ""
     table = DotenvTable(folder, [name], [reader.loader for reader in file.readers])
     if not root.document:
-        text = read_source(identify_path(root.path))
+        text = read_text(identify_path(root.path))
         may_drop = TURBO in table.loaders and "tasks" in text and drops_references(root.folder) is not False
         is_at_stake = may_drop or ".env" in text
         return f"{format_path(root.path)} needs an edit, but is not valid JSON; fix it first" if is_at_stake else ""

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.errors import CorruptError
 from factorywager.formats.compose import ComposeService, list_values, parse_services
 from factorywager.model.paths import get_current_directory, identify_path
-from factorywager.project.survey.files import read_source
+from factorywager.project.survey.files import read_text
 from factorywager.project.survey.scripts.programs import read_certain_command, strip_launchers
 
 if TYPE_CHECKING:
@@ -113,7 +113,7 @@ def _read_services(paths: Sequence[str]) -> dict[str, list[ComposeService]]:
     first = os.path.normpath(os.path.join(get_current_directory(), paths[0]))
     services: dict[str, list[ComposeService]] = {}
     for path in paths:
-        for service in _parse_file(first, read_source(path)):
+        for service in _parse_file(first, read_text(path)):
             services.setdefault(service.name, []).append(service)
     return services
 

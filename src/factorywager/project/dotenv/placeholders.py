@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.files import read_text, remove_comments
 from factorywager.project.survey.mode_files import list_sources
 
 if TYPE_CHECKING:
@@ -36,6 +36,6 @@ def _split_scripts(layout: DotenvLayout) -> Iterator[tuple[str, str, str]]:
     if not any(loader.is_script for loader in layout.loaders):
         return
     for path in list_sources(layout.table.directory, layout.search_root):
-        text = remove_comments(read_source(path)) if path.endswith(_SCRIPT_SUFFIXES) else ""
+        text = remove_comments(read_text(path)) if path.endswith(_SCRIPT_SUFFIXES) else ""
         if start := re.match(_UNTIL_LAST_LOAD, f"\n{text}"):
             yield path, start[0], start.string[start.end() :]

@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Final
 from .files import (
     CODE_SUFFIXES,
     YAML_SUFFIXES,
+    Survey,
     identify_runner,
     may_set_defaults,
-    read_source,
+    read_text,
     remove_comments,
-    walk_sources,
 )
 from .scripts.modes import is_test_path
 
@@ -71,7 +71,7 @@ def applies_to_tests(name: str, path: str, directory: str, started: Sequence[Tas
     if runner is None:
         return not path.endswith(CODE_SUFFIXES + YAML_SUFFIXES)
 
-    text = remove_comments(read_source(path))
+    text = remove_comments(read_text(path))
     if runner == "just" and name in _collect_names(_IN_SCRIPT, text):
         return True
     return _has_value_for_tests(name, _read_tasks(path, text), started)
@@ -171,7 +171,7 @@ def find_default_files_by_name(folder: str, names: Collection[str], imported: Co
     for path in islice(_walk(folder), _MAX_FILES):
         if not pending:
             break
-        text = "" if is_served_by_dotenv(path, imported) else read_source(path)
+        text = "" if is_served_by_dotenv(path, imported) else read_text(path)
         if _is_yaml_data(path, text) or not any(name in text for name in pending):
             continue
         for name in pending & find_defaults(path, folder, text):
@@ -191,5 +191,5 @@ def _walk(top: str) -> Iterator[str]:
     """The files that may have defaults, breadth-first, without dependencies, virtualenvs and nested repositories."""
     from factorywager.flow.progress import track_search
 
-    for folder in track_search(walk_sources(top, limit=None)):
-        yield from (os.path.join(folder.path, name) for name in filter(may_set_defaults, folder.files))
+    for folder, names in track_search(Survey(top).folders.items()):
+        yield from (os.path.join(folder, name) for name in filter(may_set_defaults, names))

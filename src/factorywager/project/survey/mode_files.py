@@ -9,22 +9,20 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
 from typing import Final
 
 from factorywager.model.paths import identify_path
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from factorywager.project.location import is_within
 
 from .files import (
-    MAX_ENTRIES,
-    MAX_FOLDERS,
     MAX_SOURCE_FILES,
+    NEARBY,
+    Survey,
+    list_parents,
     may_set_defaults,
     read_folder,
-    read_source,
+    read_text,
     remove_comments,
-    walk_sources,
 )
 
 _OTHER_SUFFIXES: Final = (".json", ".jsonc", ".envrc", "Dockerfile")
@@ -46,7 +44,7 @@ def collect_mentions(directory: str, top: str, *, counts_frameworks: bool = True
     paths = sorted(list_sources(directory, top), key=lambda path: not _is_likely(path, directory))
     texts = []
     for path in paths[:MAX_SOURCE_FILES]:
-        text = read_source(path)
+        text = read_text(path)
         if counts_frameworks and _chooses_by_mode(path, text):
             return ".env.${mode}"
         if ".env" in text.replace("process.env", ""):
@@ -68,12 +66,12 @@ def read_started_scripts(argv: Sequence[str], environment: Mapping[str, str]) ->
     import shutil
 
     program = shutil.which(argv[0], path=environment.get("PATH"))
-    text = read_source(identify_path(program)) if program else ""
+    text = read_text(identify_path(program)) if program else ""
     texts = [text] if text.startswith("#!") else []
 
     operand = next((word for word in argv[1:] if not word.startswith("-")), "")
     if os.path.isfile(operand):
-        texts.append(read_source(identify_path(operand)))
+        texts.append(read_text(identify_path(operand)))
     return "\n".join(map(remove_comments, texts))
 
 
@@ -106,14 +104,10 @@ def _is_likely(path: str, directory: str) -> bool:
 
 def list_sources(directory: str, top: str) -> Iterator[str]:
     """The code, scripts and configuration in the folders above a folder, and then breadth-first below it."""
-    parent, above = directory, []
-    while parent != top and is_within(parent, top):
-        parent = os.path.dirname(parent)
-        above.append(read_folder(parent))
+    for parent in list_parents(directory, top)[1:]:
+        yield from read_folder(parent).list_files(_is_source)
     # Unlike the other searches, this one enters nested repositories and conda environments.
-    below = islice(walk_sources(directory, MAX_ENTRIES, marks=["pyvenv.cfg"]), MAX_FOLDERS)
-    for folder in (*above, *below):
-        yield from (os.path.join(folder.path, name) for name in filter(_is_source, folder.files))
+    yield from Survey(directory, NEARBY._replace(marks=("pyvenv.cfg",))).list_files(_is_source)
 
 
 def _is_source(name: str) -> bool:

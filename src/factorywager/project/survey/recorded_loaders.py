@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.project.dotenv.syntax.loaders import LOADERS, DotenvLoader
 from factorywager.project.location import is_within
 
-from .files import read_folder, read_source, remove_comments
+from .files import read_folder, read_text, remove_comments
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -74,7 +74,7 @@ def _identify_tool(name: str, table: DotenvTable, top: str) -> str:
     if name not in ("dotenv-expand", "dotenv-cli"):
         return name
 
-    package = read_source(os.path.join(table.directory, "package.json"))
+    package = read_text(os.path.join(table.directory, "package.json"))
     if name == "dotenv-expand":
         return "adonis" if '"@adonisjs/core"' in package else name
     has_only_prisma = "prisma" in package and not re.search(r"dotenv-cli|@fastify/env|\bdotenv -", package)
@@ -97,7 +97,7 @@ def _list_scripts(directory: str, top: str) -> Iterator[str]:
 
 
 def _find_other_runner(path: str) -> str | None:
-    text = read_source(path)
+    text = read_text(path)
     if not any(word in text for word in _OTHER_RUNNERS):  # else nothing need be compiled
         return None
     text = remove_comments(text)

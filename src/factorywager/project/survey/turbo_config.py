@@ -17,7 +17,7 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
 
-from .files import read_source
+from .files import read_text
 from .scripts.modes import read_package
 from .scripts.workspaces import list_packages
 
@@ -90,7 +90,7 @@ def read_config(folder: str) -> TurboConfig | None:
         if not os.path.isfile(path):
             continue
         try:
-            document = json.loads(blank_comments(read_source(identify_path(path)).removeprefix("\ufeff")))
+            document = json.loads(blank_comments(read_text(identify_path(path)).removeprefix("\ufeff")))
         except (ValueError, RecursionError):
             document = {}
         return TurboConfig(path, document if isinstance(document, dict) else {})

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from factorywager.project.dotenv.syntax.file_names import is_example
-from factorywager.project.survey.tree import is_project_file
+from factorywager.project.survey.files import is_project_file
 
 from .clones import GitClone
 

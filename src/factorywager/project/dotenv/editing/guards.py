@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import GUARD, GUARD_VARIABLE
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from factorywager.project.survey.files import YAML_SUFFIXES, read_source
+from factorywager.project.survey.files import YAML_SUFFIXES, read_text
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -34,7 +34,7 @@ def find_names_to_guard(path: str, loaders: Collection[str]) -> set[str]:
             for other in (
                 os.path.join(folder, sibling) for sibling in os.listdir(folder) if sibling.endswith(YAML_SUFFIXES)
             ):
-                names |= find_defaults(other, folder, read_source(other))
+                names |= find_defaults(other, folder, read_text(other))
     return names
 
 

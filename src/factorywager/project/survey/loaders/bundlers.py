@@ -6,9 +6,10 @@ import os
 import re
 from typing import Final
 
-from factorywager.project.survey.tree import Caveat, LoaderUse, join_paths
+from factorywager.project.survey.files import join_paths
 
 from .paths import SourceFile
+from .uses import Caveat, LoaderUse
 
 _DEFINES: Final = r"\bdefine[\"']?\s*[:=]\s*|\b(?:(?:Define|Environment)Plugin|(?<![.\w])(?:replace|define))\s*(?=\()"
 _NEXT_DEFINES: Final = r"\b(?:env|publicRuntimeConfig)\s*:\s*"
@@ -31,7 +32,7 @@ def find_bundler_uses(source: SourceFile) -> list[LoaderUse]:
     """A caveat for the dotenv files beside and above a source file, if it bundles the environment."""
     if not _bundles_environment(source):
         return []
-    folders = source.tree.list_parents(source.folder)
+    folders = source.survey.list_parents(source.folder)
     return [
         LoaderUse("", source.path, tuple(path for folder in folders for path in join_paths(folder, ["*"])), _BUNDLED)
     ]

@@ -8,12 +8,13 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
-from factorywager.project.survey.tree import Caveat, LoaderUse, join_paths
+from factorywager.project.survey.files import join_paths
 
 from .bundlers import find_bundler_uses
 from .loader_results import find_tested_calls, has_only_secrets, list_result_caveats
 from .paths import SourceFile, read_expression, strip_comments
 from .tools import GODOTENV, NEST, NEXT, Tool, assume_tool
+from .uses import Caveat, LoaderUse
 
 MODE_FILES: Final = (".env", ".env.*")
 STANDARD_FILES: Final = (
@@ -285,7 +286,7 @@ def _has_dotenv_expand(source: SourceFile) -> bool:
 
     A newer one has no escape for ``$``, and builds a value from a reference only with the preload.
     """
-    package = source.tree.read_text(os.path.join(source.project, "package.json"))
+    package = source.survey.read_text(os.path.join(source.project, "package.json"))
     return re.search(r'"@fastify/env": *"\D?[1-5]\.|"env-schema": *"\D?[1-6]\.', package) is not None
 
 
@@ -295,7 +296,7 @@ def _locate_all(source: SourceFile, folder: str, names: tuple[str, ...]) -> tupl
 
 def _locate_python(source: SourceFile, arguments: str, default: tuple[str, ...]) -> tuple[str, ...]:
     if call := re.search(r"find_dotenv\((?:\s*(?:filename=)?[\"']([\w.-]+))?", arguments):
-        return source.tree.find_upward(source.folder, call[1] or ".env")
+        return source.survey.find_upward(source.folder, call[1] or ".env")
     first = re.sub(r"\b(?:verbose|override|overwrite|encoding|interpolate|recurse)\s*=[^,]*,?", "", arguments)
     if first.strip() and "find_dotenv(" in source.text:
         return source.locate_named(first) or default
@@ -303,12 +304,12 @@ def _locate_python(source: SourceFile, arguments: str, default: tuple[str, ...])
 
 
 def _find_python(source: SourceFile) -> _LoaderCalls:
-    upward = source.tree.find_upward(source.folder)
+    upward = source.survey.find_upward(source.folder)
     if source.contains(r"\b(?:from|import) +(?:\w+, *)*dotenv\b"):
         yield from _find_python_dotenv(source, upward)
     for arguments in source.find_after(r"(?m)^%dotenv\b", "\n"):  # IPython's magic command
         loader = "python-dotenv-override" if re.search(r" (?:-o|--override)\b", arguments) else "python-dotenv"
-        yield loader, source.tree.find_upward(source.folder, [".env", *re.findall(r" (\S*\.env\S*)", arguments)][-1])
+        yield loader, source.survey.find_upward(source.folder, [".env", *re.findall(r" (\S*\.env\S*)", arguments)][-1])
     yield from _find_python_settings(source)
 
 
@@ -339,7 +340,7 @@ def _add_aliases(source: SourceFile, names: str) -> str:
 
 
 def _find_python_settings(source: SourceFile) -> _LoaderCalls:
-    upward = source.tree.find_upward(source.folder)
+    upward = source.survey.find_upward(source.folder)
     if source.contains(r"BaseSettings|SettingsConfigDict|\b_env_file\b"):
         yield "pydantic-settings", ()
         # With extra="allow", a variable without a field comes only from its line, and not from the environment.
@@ -361,7 +362,7 @@ def _find_python_settings(source: SourceFile) -> _LoaderCalls:
             yield (
                 "django-environ",
                 _locate_python(
-                    source, arguments, source.tree.find_first([source.folder, *source.working_folders], ".env")
+                    source, arguments, source.survey.find_first([source.folder, *source.working_folders], ".env")
                 ),
             )
 
@@ -383,9 +384,9 @@ def _find_dynaconf(source: SourceFile) -> _LoaderCalls:
     if not (is_extension or _is_on(source.text, "load_dotenv")):
         return
 
-    parents = source.tree.list_parents(source.folder)
+    parents = source.survey.list_parents(source.folder)
     folders = [folder for parent in parents for folder in join_paths(parent, (".", "config"))]
-    paths = source.tree.find_first(folders, ".env") + source.locate_named(
+    paths = source.survey.find_first(folders, ".env") + source.locate_named(
         _read_option(source.text, "dotenv_path") or ""
     )
     loader = "python-dotenv-override" if _is_on(source.text, "dotenv_override") else "python-dotenv"
@@ -462,7 +463,7 @@ def _find_go(source: SourceFile) -> _LoaderCalls:
 def _find_rust(source: SourceFile) -> _LoaderCalls:
     if source.contains(r"\bdotenvy?(?:::|\(\))"):
         if source.contains(r"\bdotenv(?:_override|_iter)?\(\)"):
-            yield "dotenvy", source.tree.find_upward(source.project)
+            yield "dotenvy", source.survey.find_upward(source.project)
         for arguments in source.find_calls(r"\bfrom_(?:filename|path)\w*"):
             yield "dotenvy", source.locate_named(arguments)
 

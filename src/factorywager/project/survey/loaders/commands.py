@@ -7,12 +7,13 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.recorded_loaders import PROCFILE_COMMAND, PROCFILE_LOADERS
-from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths
 
 from .code import MODE_FILES, OVERRIDDEN, STANDARD_FILES
 from .paths import parse_dotenv_path
 from .tools import DIRENV, FOREMAN, GODOTENV, MISE, NUXT, Tool, assume_tool, identify_shell_tool
+from .uses import Caveat, LoaderUse
 
 # Each item is a loader, its files as they are written, and a caveat.
 _LoaderCommands = Iterator[tuple[str, list[str], Caveat | None]]
@@ -122,9 +123,9 @@ def is_script(name: str) -> bool:
     return _SCRIPT.fullmatch(name) is not None or identify_shell_tool(name) is not None
 
 
-def may_be_program(tree: RepositoryTree, folder: str, name: str) -> bool:
+def may_be_program(survey: Survey, folder: str, name: str) -> bool:
     """Whether a file without an extension is where a project keeps its own commands."""
-    return "." not in name and (folder == tree.find_project(folder) or os.path.basename(folder) in ("bin", "scripts"))
+    return "." not in name and (folder == survey.find_project(folder) or os.path.basename(folder) in ("bin", "scripts"))
 
 
 def is_docker_command(command: str) -> bool:
@@ -132,50 +133,50 @@ def is_docker_command(command: str) -> bool:
     return re.search(r"(?i)\b(?:docker|podman)\b", command) is not None and "compose" not in command.lower()
 
 
-def find_script_uses(tree: RepositoryTree, path: str, text: str) -> Iterator[LoaderUse]:
+def find_script_uses(survey: Survey, path: str, text: str) -> Iterator[LoaderUse]:
     """The loaders that a shell script, a Makefile or the like starts."""
     folder, name = os.path.split(path)
     text = re.sub(r"(?m)^[ \t]*(?:#|//).*| #+ .*", "", text).replace("\\\n", " ")
     folders = [folder]
     if name.endswith(("sh", "launch.json", "devcontainer.json")) or not is_script(name):
-        folders = list(dict.fromkeys([folder, tree.find_project(folder), tree.top]))
+        folders = list(dict.fromkeys([folder, survey.find_project(folder), survey.top]))
 
     text = expand_variables(text)
-    yield from _find_settings(tree, path, text, folders)
+    yield from _find_settings(survey, path, text, folders)
     if name.endswith(".json"):
         text = re.sub(r'(",|\[)\s*\n\s*"', r'\1 "', text)
     for line in text.split("\n"):
         if len(line) < 2000 and re.search("env|sudo|foreman|honcho|overmind|heroku|bun|goreman", line):
-            yield from find_command_uses(tree, path, line, folders)
+            yield from find_command_uses(survey, path, line, folders)
 
 
-def find_readme_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
+def find_readme_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
     """The files that a README tells the user to source by hand."""
-    words = re.findall(r"(?m)(?:\bsource|^[ \t$]*\.) +([\w./-]+)", tree.read_text(path))
-    yield LoaderUse("", path, locate_dotenv_files(tree, [os.path.dirname(path)], words), _SOURCED)
+    words = re.findall(r"(?m)(?:\bsource|^[ \t$]*\.) +([\w./-]+)", survey.read_text(path))
+    yield LoaderUse("", path, locate_dotenv_files(survey, [os.path.dirname(path)], words), _SOURCED)
 
 
-def locate_dotenv_files(tree: RepositoryTree, folders: list[str], words: list[str]) -> tuple[str, ...]:
+def locate_dotenv_files(survey: Survey, folders: list[str], words: list[str]) -> tuple[str, ...]:
     """The dotenv files that these words of a command name, each in the first of the folders that has it."""
     paths: list[str] = []
     for word in words:
         plain = re.sub(r"\$\{\w+:?-([^{}]*)\}?", r"\1", word.strip("\"'"))
         name = parse_dotenv_path(re.sub(r"\$\([^()]*\)|\{\{.*?\}\}", "*", plain).replace('"', ""))
         if name is not None:
-            paths += tree.find_first(folders, re.sub(r".*\*[^/]*/", "", name))
+            paths += survey.find_first(folders, re.sub(r".*\*[^/]*/", "", name))
     return tuple(paths)
 
 
-def _find_settings(tree: RepositoryTree, path: str, text: str, folders: list[str]) -> Iterator[LoaderUse]:
+def _find_settings(survey: Survey, path: str, text: str, folders: list[str]) -> Iterator[LoaderUse]:
     folder, name = os.path.split(path)
     shell_tool = identify_shell_tool(name)
 
     def locate(pattern: str) -> tuple[str, ...]:
         words = [word for setting in re.findall(pattern, text) for word in re.findall(r"""[^\s"',\[\]]+""", setting)]
-        return locate_dotenv_files(tree, folders, words)
+        return locate_dotenv_files(survey, folders, words)
 
     if name == "config.toml":
-        yield from _find_supabase_uses(tree, path, text)
+        yield from _find_supabase_uses(survey, path, text)
     elif is_makefile(name):
         yield LoaderUse("make", path, locate(r"(?m)^[ \t]*[-s]?include +(.+)"))
     elif name.lower().endswith("justfile"):
@@ -183,14 +184,14 @@ def _find_settings(tree: RepositoryTree, path: str, text: str, folders: list[str
         options = re.findall(r"(?m)^set dotenv-(load|required|override)(?! *:= *false)", text)
         if paths or options:
             caveat = OVERRIDDEN if "override" in options else None
-            yield LoaderUse("dotenvy", path, paths or tree.find_upward(folder), caveat, tool=Tool("just"))
+            yield LoaderUse("dotenvy", path, paths or survey.find_upward(folder), caveat, tool=Tool("just"))
     elif name.startswith("Taskfile"):
         names = "|".join(set(re.findall(r"[{ (]\.(\w+)", " ".join(re.findall(r"\{\{[^{}\n]*", text)))))
         caveat = Caveat(_TASKFILE_CAVEAT_TEXT, "obstacle", reference_pattern=f"(?:{names})=")
         yield LoaderUse("godotenv", path, locate(r"\bdotenv:(.*(?:\n *- .*)*)"), caveat, tool=Tool("Task"))
     elif shell_tool is DIRENV:
         for word in re.findall(r"(?m)(?:^|[;&|]|then)[ \t]*dotenv(?:_if_exists)?\b[ \t]*([^\s;]*)", text):
-            yield LoaderUse("shell", path, locate_dotenv_files(tree, folders, [word or ".env"]), tool=DIRENV)
+            yield LoaderUse("shell", path, locate_dotenv_files(survey, folders, [word or ".env"]), tool=DIRENV)
     elif shell_tool is MISE:
         yield LoaderUse("shell", path, locate(r"(?m)^(?:_\.file|env_file) *= *(.+)"), tool=MISE)
     elif name in ("pyproject.toml", "pytest.ini", "tox.ini"):
@@ -199,20 +200,20 @@ def _find_settings(tree: RepositoryTree, path: str, text: str, folders: list[str
             yield LoaderUse("", path, join_paths(folder, [".env"]), _HATCH)
 
 
-def _find_supabase_uses(tree: RepositoryTree, path: str, text: str) -> Iterator[LoaderUse]:
+def _find_supabase_uses(survey: Survey, path: str, text: str) -> Iterator[LoaderUse]:
     """The Supabase CLI loads files with godotenv, but uses only what its configuration asks for with ``env(NAME)``."""
     function_files = join_paths(os.path.dirname(path), ("functions/.env", "functions/.env.*"))
     yield LoaderUse("", path, function_files, _SUPABASE_FUNCTIONS)
 
     names = set(re.findall(r"env\((\w+)\)", text)) - {"OPENAI_API_KEY"}  # every generated configuration has that one
     for file in join_paths(os.path.dirname(path), (".env", ".env.local", "../.env", "../.env.local")):
-        if tree.has_dotenv(file) and names.intersection(
-            re.findall(r"(?m)^(?:# |export )?(\w+)=", tree.read_text(file))
+        if survey.has_dotenv(file) and names.intersection(
+            re.findall(r"(?m)^(?:# |export )?(\w+)=", survey.read_text(file))
         ):
             yield LoaderUse("supabase", path, (file,), tool=_SUPABASE)
 
 
-def find_command_uses(tree: RepositoryTree, path: str, line: str, folders: list[str]) -> Iterator[LoaderUse]:
+def find_command_uses(survey: Survey, path: str, line: str, folders: list[str]) -> Iterator[LoaderUse]:
     """The loaders that one line of shell starts.
 
     Args:
@@ -222,8 +223,8 @@ def find_command_uses(tree: RepositoryTree, path: str, line: str, folders: list[
     for command in SEPARATOR.split(line):
         if cd_match := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
             folders = [join_paths(folder, [cd_match[1]])[0] for folder in folders]
-        for loader, words, caveat in (*_read_shell_command(command), *_read_command(tree, path, command)):
-            if paths := locate_dotenv_files(tree, folders, words):
+        for loader, words, caveat in (*_read_shell_command(command), *_read_command(survey, path, command)):
+            if paths := locate_dotenv_files(survey, folders, words):
                 yield LoaderUse(loader, path, paths, caveat, tool=_identify_tool(path, loader, command))
 
 
@@ -250,7 +251,7 @@ def _read_shell_command(command: str) -> _LoaderCommands:
         yield "shell", re.findall(r"[^\s|()`<]+", piped[1]), None
 
 
-def _read_command(tree: RepositoryTree, path: str, command: str) -> _LoaderCommands:
+def _read_command(survey: Survey, path: str, command: str) -> _LoaderCommands:
     """The programs of a command that load files."""
     command = _DENO_DEFAULT_OPTION.sub(r"\1 --env-file=.env", command)
     command = _DENO_SHORT_OPTION.sub(r"\1 --env-file=", command)
@@ -258,7 +259,7 @@ def _read_command(tree: RepositoryTree, path: str, command: str) -> _LoaderComma
     tool = _DOTENV_CLI.search(command)
     # The word is no program in `npm install dotenv`, or in the settings of direnv, just and TOML files.
     if tool and not _INSTALLS.search(command[: tool.start()]) and not path.endswith(_SETTINGS_ENDINGS):
-        yield from _read_dotenv_cli(tree, path, tool[1], tool[2])
+        yield from _read_dotenv_cli(survey, path, tool[1], tool[2])
     elif env_files:
         loader, caveat = _identify_env_file_reader(path, command)
         yield loader, env_files, caveat
@@ -318,7 +319,7 @@ def _split_file_lists(option_values: list[str]) -> list[str]:
     return ",".join(option_values).split(",")
 
 
-def _read_dotenv_cli(tree: RepositoryTree, path: str, tool: str, rest: str) -> _LoaderCommands:
+def _read_dotenv_cli(survey: Survey, path: str, tool: str, rest: str) -> _LoaderCommands:
     """The loaders of a command such as ``dotenv -e .env.test -- jest``. `rest` is what follows the tool's name."""
     options = " " + re.split(r" --(?: |$)", " " + rest)[0]
     files = _split_file_lists(re.findall(rf" (?:-[ef]|--file|--env-file)[ =]{_WORD}", options))
@@ -337,13 +338,13 @@ def _read_dotenv_cli(tree: RepositoryTree, path: str, tool: str, rest: str) -> _
         yield loader, files, (caveat if tool == "godotenv" else None)
 
     # Python, Ruby and Node each have a program named `dotenv`. Since version 18, npm's library has `dotenv run`.
-    elif re.match(r"run\b", rest) and (not may_be_python_or_ruby or _has_node_dotenv_program(tree, path)):
+    elif re.match(r"run\b", rest) and (not may_be_python_or_ruby or _has_node_dotenv_program(survey, path)):
         yield _read_dotenv_run(rest)
     # Python's has `run` too, and overrides by default.
     elif may_be_python_or_ruby and re.match(r"\s*(?:-\w +\S+ +)*run\b", rest):
         loader = "python-dotenv" if "--no-override" in options else "python-dotenv-override"
         yield loader, files, None
-    elif may_be_python_or_ruby and "Gemfile" in tree.folders[tree.find_project(os.path.dirname(path))]:
+    elif may_be_python_or_ruby and "Gemfile" in survey.folders[survey.find_project(os.path.dirname(path))]:
         yield "ruby-dotenv", files, caveat
     else:
         loader = "dotenv" if "--no-expand" in options else "dotenv-cli"
@@ -353,8 +354,8 @@ def _read_dotenv_cli(tree: RepositoryTree, path: str, tool: str, rest: str) -> _
             yield "dotenv-override", loaded_files, None
 
 
-def _has_node_dotenv_program(tree: RepositoryTree, path: str) -> bool:
-    package = tree.read_text(os.path.join(tree.find_project(os.path.dirname(path)), "package.json"))
+def _has_node_dotenv_program(survey: Survey, path: str) -> bool:
+    package = survey.read_text(os.path.join(survey.find_project(os.path.dirname(path)), "package.json"))
     return re.search(r'"dotenv": *"(?![~^]?(?:\d|1[0-7])\b)', package) is not None
 
 

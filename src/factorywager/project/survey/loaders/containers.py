@@ -11,9 +11,10 @@ from factorywager.errors import CorruptError
 from factorywager.formats.compose import expand_defaults, list_definitions, list_values
 from factorywager.formats.structured.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
 from factorywager.model.paths import make_relative_path
-from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, is_template, join_paths
+from factorywager.project.survey.files import Survey, is_template, join_paths
 
 from .paths import parse_dotenv_path
+from .uses import Caveat, LoaderUse
 
 _COMPOSE: Final = re.compile(r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml")
 
@@ -21,7 +22,7 @@ _UNREADABLE: Final = "; check that its containers still get the secrets from {fi
 _RAW: Final = Caveat("{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets")
 
 
-def read_compose_text(tree: RepositoryTree, path: str, sign: bytes = b"env_file") -> str:
+def read_compose_text(survey: Survey, path: str, sign: bytes = b"env_file") -> str:
     """The text of a Compose file; empty for any other file.
 
     Args:
@@ -30,22 +31,22 @@ def read_compose_text(tree: RepositoryTree, path: str, sign: bytes = b"env_file"
     name = os.path.basename(path)
     if not name.endswith((".yml", ".yaml")) or is_template(name) or "lock" in name:
         return ""
-    raw = tree.read_bytes(path)
+    raw = survey.read_bytes(path)
     is_compose = _COMPOSE.fullmatch(name) or (b"services:" in raw and re.search(sign, raw))
     return decode_yaml(raw) if is_compose else ""
 
 
-def find_compose_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
+def find_compose_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
     """How a YAML file uses dotenv files, if it is a Compose file."""
     folder = os.path.dirname(path)
-    text = read_compose_text(tree, path)
+    text = read_compose_text(survey, path)
     if not text:
         return
 
     try:
         documents = [
             document
-            for document in read_documents(text, make_relative_path(path, tree.top))
+            for document in read_documents(text, make_relative_path(path, survey.top))
             if isinstance(document, dict)
         ]
     except CorruptError as error:

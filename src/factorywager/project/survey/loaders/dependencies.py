@@ -9,11 +9,12 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from factorywager.project.dotenv.syntax.loaders import UNKNOWN
-from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths
+from factorywager.project.survey.files import Survey, join_paths
 
 from .code import MODE_FILES, STANDARD_FILES
 from .commands import PROCFILE_RUNNER
 from .tools import FOREMAN, GODOTENV, HONCHO, NEST, NEXT, NUXT, NX, PARCEL, Tool, assume_tool
+from .uses import Caveat, LoaderUse
 
 SERVERLESS_PLUGIN: Final = "serverless-dotenv-plugin"
 
@@ -147,25 +148,25 @@ class PackageManifest(NamedTuple):
     scripts: tuple[str, ...] = ()
 
 
-def read_package(tree: RepositoryTree, folder: str, name: str) -> PackageManifest | None:
+def read_package(survey: Survey, folder: str, name: str) -> PackageManifest | None:
     """A dependency manifest; ``None`` if the file is something else."""
     if name in ("package.json", "composer.json"):
-        return _read_json(tree, os.path.join(folder, name))
+        return _read_json(survey, os.path.join(folder, name))
     if name in _DEPENDENCY_PATTERNS:
         path, (language, pattern) = os.path.join(folder, name), _DEPENDENCY_PATTERNS[name]
-        return PackageManifest(path, folder, language, dict.fromkeys(re.findall(pattern, tree.read_text(path)), ""))
+        return PackageManifest(path, folder, language, dict.fromkeys(re.findall(pattern, survey.read_text(path)), ""))
     listed = name.endswith(".txt") and os.path.basename(folder) == "requirements"
     if listed or _PYTHON_FILE.fullmatch(name):
         path = os.path.join(folder, name)
-        text = re.sub(r"#.*", "", tree.read_text(path)).lower().replace("_", "-")
+        text = re.sub(r"#.*", "", survey.read_text(path)).lower().replace("_", "-")
         names = re.findall(r"""(?m)(?:^[ \t]*|["'])([a-z][\w-]*)""", text)
         return PackageManifest(path, os.path.dirname(folder) if listed else folder, "python", dict.fromkeys(names, ""))
     return None
 
 
-def _read_json(tree: RepositoryTree, path: str) -> PackageManifest:
+def _read_json(survey: Survey, path: str) -> PackageManifest:
     try:
-        document = json.loads(tree.read_bytes(path))
+        document = json.loads(survey.read_bytes(path))
     except (ValueError, RecursionError):
         document = None
 
@@ -200,10 +201,10 @@ def _read_json(tree: RepositoryTree, path: str) -> PackageManifest:
     )
 
 
-def find_framework_uses(tree: RepositoryTree, package: PackageManifest) -> Iterator[LoaderUse]:
+def find_framework_uses(survey: Survey, package: PackageManifest) -> Iterator[LoaderUse]:
     """The loaders that run without a call in the project's code."""
     folder, needs = package.folder, package.dependencies
-    files = tree.folders.get(folder, [])
+    files = survey.folders.get(folder, [])
     if package.language == "node":  # in a workspace, the dependency may be listed only at the root
         started = re.findall(
             r"(?:^|[ \"])(next|vite|astro|nuxt)(?= (?:dev|build|start)\b|$)", "\n".join(package.scripts), re.M
@@ -218,7 +219,7 @@ def find_framework_uses(tree: RepositoryTree, package: PackageManifest) -> Itera
         yield from _find_node_tool_uses(package, files)
     elif package.language == "python":
         if "flask" in needs and "python-dotenv" in needs:
-            yield LoaderUse("python-dotenv", package.path, tree.find_upward(folder), tool=Tool("Flask"))
+            yield LoaderUse("python-dotenv", package.path, survey.find_upward(folder), tool=Tool("Flask"))
         if package.path.endswith("Pipfile"):
             yield _make_use(package, "python-dotenv-override", _ONLY_DOTENV, Tool("Pipenv"))
     elif package.language == "ruby" and "dotenv" in needs and {"rails", "railties"} & needs.keys():

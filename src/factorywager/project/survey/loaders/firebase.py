@@ -8,7 +8,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, is_example
-from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths
+from factorywager.project.survey.files import Survey, join_paths
+
+from .uses import Caveat, LoaderUse
 
 _DEPLOYED: Final = Caveat(
     "`firebase deploy` ({evidence}) reads only {file}, so the functions get none of the moved secrets",
@@ -17,10 +19,10 @@ _DEPLOYED: Final = Caveat(
 )
 
 
-def find_firebase_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
+def find_firebase_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
     """Yield a caveat for the files of each source folder in a ``firebase.json``. Only the emulator reads ``.local``."""
     try:
-        functions = json.loads(tree.read_text(path))["functions"]
+        functions = json.loads(survey.read_text(path))["functions"]
     except (ValueError, KeyError, TypeError, RecursionError):
         return
     for codebase in functions if isinstance(functions, list) else [functions]:
@@ -28,6 +30,6 @@ def find_firebase_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
         if not isinstance(source, str):
             continue
         [folder] = join_paths(os.path.dirname(path), [source])
-        names = [name for name in tree.folders.get(folder, ()) if name == ".env" or name.startswith(".env.")]
+        names = [name for name in survey.folders.get(folder, ()) if name == ".env" or name.startswith(".env.")]
         names = [name for name in names if not name.endswith(LOCAL_SUFFIX) and not is_example(name)]
         yield LoaderUse("", path, join_paths(folder, names), _DEPLOYED)

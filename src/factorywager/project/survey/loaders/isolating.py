@@ -14,11 +14,12 @@ from typing import Final
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.location import is_within
-from factorywager.project.survey.tree import LoaderUse, RepositoryTree, join_paths, match_path
+from factorywager.project.survey.files import Survey, join_paths, match_path
 
 from .code import MODE_FILES, STANDARD_FILES
 from .dependencies import PackageManifest
 from .tools import NX, PARCEL
+from .uses import LoaderUse
 
 _NX_CONFIG: Final = LOADERS["nx"].listed_file
 _NX_FILES: Final = (*MODE_FILES, ".*.env")
@@ -28,52 +29,52 @@ _NX_PROJECT_FILES: Final = frozenset({"project.json", "package.json"})
 _LOCK_FILES: Final = frozenset({"yarn.lock", "package-lock.json", "pnpm-lock.yaml"})
 
 
-def find_nx_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
+def find_nx_uses(survey: Survey, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
     """Yield a use for the root of each workspace, and for each of its projects."""
-    configs = [os.path.join(folder, _NX_CONFIG) for folder, names in tree.folders.items() if _NX_CONFIG in names]
+    configs = [os.path.join(folder, _NX_CONFIG) for folder, names in survey.folders.items() if _NX_CONFIG in names]
     for evidence in configs or [package.path for package in packages if "nx" in package.dependencies]:
         root = os.path.dirname(evidence)
         root_patterns = join_paths(root, _NX_FILES)
 
         project_patterns: list[str] = []
-        for folder, names in tree.folders.items():
+        for folder, names in survey.folders.items():
             if folder != root and is_within(folder, root) and not _NX_PROJECT_FILES.isdisjoint(names):
                 project_patterns += join_paths(folder, _NX_FILES)
-                yield _make_project_use(tree, folder, evidence)
+                yield _make_project_use(survey, folder, evidence)
 
         first_files = join_paths(root, _NX_ROOT_FILES)
-        task_files = set(_list_files(tree, [*root_patterns, *project_patterns])).difference(first_files)
-        overridden = _read_names(tree, first_files) & _read_names(tree, task_files)
+        task_files = set(_list_files(survey, [*root_patterns, *project_patterns])).difference(first_files)
+        overridden = _read_names(survey, first_files) & _read_names(survey, task_files)
         yield LoaderUse("nx", evidence, root_patterns, needed_lines=overridden, tool=NX)
 
 
-def _make_project_use(tree: RepositoryTree, folder: str, evidence: str) -> LoaderUse:
+def _make_project_use(survey: Survey, folder: str, evidence: str) -> LoaderUse:
     """A project's own loader serves Nx too, unless a line has ``\\$``, from which only Nx removes the backslash."""
     patterns = join_paths(folder, _NX_FILES)
-    has_escape = any("\\$" in tree.read_text(path) for path in _list_files(tree, patterns))
+    has_escape = any("\\$" in survey.read_text(path) for path in _list_files(survey, patterns))
     return LoaderUse("dotenv-expand-modes", evidence, patterns, is_guess=not has_escape, tool=NX)
 
 
-def find_parcel_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
+def find_parcel_uses(survey: Survey, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
     """Yield a use for each package with Parcel, and for its root: the folder with a lock file, or the repository."""
     for package in packages:
         if "parcel" not in package.dependencies:
             continue
-        parents = tree.list_parents(package.folder)
-        locked = (folder for folder in parents if not _LOCK_FILES.isdisjoint(tree.folders.get(folder, ())))
-        root = next(locked, tree.top)
+        parents = survey.list_parents(package.folder)
+        locked = (folder for folder in parents if not _LOCK_FILES.isdisjoint(survey.folders.get(folder, ())))
+        root = next(locked, survey.top)
         for folder in dict.fromkeys((package.folder, root)):
             paths = join_paths(folder, STANDARD_FILES)
-            counts = Counter(name for path in paths for name in _read_names(tree, [path]))
+            counts = Counter(name for path in paths for name in _read_names(survey, [path]))
             overridden = frozenset(name for name, count in counts.items() if count > 1)
             yield LoaderUse("parcel", package.path, paths, needed_lines=overridden, tool=PARCEL)
 
 
-def _list_files(tree: RepositoryTree, patterns: Sequence[str]) -> Iterator[str]:
+def _list_files(survey: Survey, patterns: Sequence[str]) -> Iterator[str]:
     for pattern in patterns:
         folder = os.path.dirname(pattern)
-        yield from (path for path in join_paths(folder, tree.folders[folder]) if match_path(path, pattern))
+        yield from (path for path in join_paths(folder, survey.folders[folder]) if match_path(path, pattern))
 
 
-def _read_names(tree: RepositoryTree, paths: Collection[str]) -> frozenset[str]:
-    return frozenset(name for path in paths for name in index_lines(tree.read_text(path)))
+def _read_names(survey: Survey, paths: Collection[str]) -> frozenset[str]:
+    return frozenset(name for path in paths for name in index_lines(survey.read_text(path)))

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.formats.classification import find_suspicion
 from factorywager.project.dotenv.syntax.lines import index_lines
-from factorywager.project.survey.tree import Caveat
+
+from .uses import Caveat
 
 if TYPE_CHECKING:
-    from factorywager.project.survey.tree import LoaderUse
-
     from .paths import SourceFile
+    from .uses import LoaderUse
 
 # What precedes a call whose result is used. `_ = load_dotenv()` only keeps a notebook from printing it.
 _BEFORE_USED_CALL: Final = r"(?:\b(?:if|elif|while|assert|return|not|and|or)\b|(?<!\b_)(?<!\b_ )=)[ (]*(?:\w+\.)?"
@@ -41,7 +41,7 @@ def find_tested_calls(source: SourceFile, functions: str) -> Iterator[str]:
 
 def has_only_secrets(source: SourceFile, path: str) -> bool:
     """Whether a dotenv file has no setting, so that comments in place of its secrets would leave it without a line."""
-    lines = index_lines(source.tree.read_text(path)).values()
+    lines = index_lines(source.survey.read_text(path)).values()
     return all(line.refers_to_store or find_suspicion(line.name, line.without_any_quotes) for line in lines)
 
 

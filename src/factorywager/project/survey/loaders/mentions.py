@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from factorywager.flow.progress import track_search
 from factorywager.matching.gitignore import IgnoreRules
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
-from factorywager.project.survey.tree import RepositoryTree, decode_text, is_template, match_path
+from factorywager.project.survey.files import Survey, decode_text, is_template, match_path
 
 from .bare_exports import ExportPipeline, find_export_pipelines, is_only_for_fw
 from .code import LANGUAGES, WRITE_MODE, is_test_file
@@ -76,9 +76,7 @@ class DotenvMention(NamedTuple):
     other_files: tuple[str, ...] = ()
 
 
-def find_mentions(
-    tree: RepositoryTree, files: Collection[str], loading: Collection[str]
-) -> dict[str, list[DotenvMention]]:
+def find_mentions(survey: Survey, files: Collection[str], loading: Collection[str]) -> dict[str, list[DotenvMention]]:
     """The unexplained lines for each of these files, from one pass over the repository.
 
     Args:
@@ -86,10 +84,10 @@ def find_mentions(
     """
     names = set(map(os.path.basename, files))
     needles = set(map(_choose_needle, names))
-    targets = _FileIndex(tree, files)
+    targets = _FileIndex(survey, files)
 
     mentions: dict[str, list[DotenvMention]] = defaultdict(list)
-    for path, text in _read_files(tree, set(map(os.fsencode, names))):
+    for path, text in _read_files(survey, set(map(os.fsencode, names))):
         is_code = path.rpartition(".")[2] in LANGUAGES
         written_lines = text.split("\n")
         lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
@@ -112,7 +110,7 @@ def find_mentions(
                 if not named_files:
                     continue
                 # A known loader, such as `node --env-file=.env`, explains the line.
-                if path in loading and _is_loader(tree, path, "\n".join([*above, command])):
+                if path in loading and _is_loader(survey, path, "\n".join([*above, command])):
                     continue
                 for file in named_files:
                     mentions[file].append(DotenvMention(path, line_number))
@@ -146,13 +144,13 @@ def _find_exports(
             yield from ((file, place._replace(pipeline=pipeline, other_files=others)) for file in word_files)
 
 
-def _read_files(tree: RepositoryTree, names: Collection[bytes]) -> Iterator[tuple[str, str]]:
+def _read_files(survey: Survey, names: Collection[bytes]) -> Iterator[tuple[str, str]]:
     """The path and text of each script, source or configuration file that may mention one of these names."""
     unusual_names = [name for name in names if not _DOTENV.search(name)]  # such as .dev.vars
     binary_extensions: set[str] = set()
 
-    for folder in track_search(_list_own_folders(tree)):
-        for name in tree.folders[folder]:
+    for folder in track_search(_list_own_folders(survey)):
+        for name in survey.folders[folder]:
             extension = os.path.splitext(name)[1]
             is_code = extension[1:] in LANGUAGES
             if extension in binary_extensions:
@@ -164,7 +162,7 @@ def _read_files(tree: RepositoryTree, names: Collection[bytes]) -> Iterator[tupl
                 continue
 
             path = os.path.join(folder, name)
-            raw = tree.read_code(path)
+            raw = survey.read_code(path)
             if b"\0" in raw:
                 # After one binary .png, the others are skipped, so that a folder of images costs one read.
                 if extension and not is_code:
@@ -173,13 +171,13 @@ def _read_files(tree: RepositoryTree, names: Collection[bytes]) -> Iterator[tupl
                 yield path, decode_text(raw)
 
 
-def _list_own_folders(tree: RepositoryTree) -> Iterator[str]:
+def _list_own_folders(survey: Survey) -> Iterator[str]:
     """The folders that git does not ignore.  An editor's hidden folder counts even if it does."""
     rules: dict[str, list[tuple[str, IgnoreRules]]] = {}  # those that apply in each such folder, the nearest first
-    for folder, names in tree.folders.items():
+    for folder, names in survey.folders.items():
         parent, name = os.path.split(folder)
-        parent_rules = [] if folder == tree.top else rules.get(parent)
-        if parent_rules is None or (name in _SKIPPED_FOLDERS and folder != tree.top):
+        parent_rules = [] if folder == survey.top else rules.get(parent)
+        if parent_rules is None or (name in _SKIPPED_FOLDERS and folder != survey.top):
             continue
 
         deciding = (
@@ -191,7 +189,7 @@ def _list_own_folders(tree: RepositoryTree) -> Iterator[str]:
         if rule is None or rule.negated or name.startswith("."):
             ignore_files = [".gitignore"] if ".gitignore" in names else []
             rules[folder] = [
-                (folder, IgnoreRules(tree.read_bytes(os.path.join(folder, ignore_file))))
+                (folder, IgnoreRules(survey.read_bytes(os.path.join(folder, ignore_file))))
                 for ignore_file in ignore_files
             ] + parent_rules
             yield folder
@@ -271,24 +269,24 @@ def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
     return lines[start:index]
 
 
-def _is_loader(tree: RepositoryTree, path: str, statement: str) -> bool:
+def _is_loader(survey: Survey, path: str, statement: str) -> bool:
     if path.rpartition(".")[2] in LANGUAGES:  # the loader may get the name through any variable
         return not RUNS_COMMAND.search(statement.rpartition("\n")[2])
     if path.endswith((".yml", ".yaml")) and re.match(r"\s*(?:env_file|volumes):", statement):
         return True  # `find_compose_uses` has judged it
-    return any(use.loader and use.paths for use in find_script_uses(tree, path, statement))
+    return any(use.loader and use.paths for use in find_script_uses(survey, path, statement))
 
 
 class _FileIndex:
     """The files that are searched for, by folder."""
 
-    def __init__(self, tree: RepositoryTree, files: Collection[str]) -> None:
-        self._tree = tree
+    def __init__(self, survey: Survey, files: Collection[str]) -> None:
+        self._survey = survey
         self._inside: dict[str, list[str]] = defaultdict(list)
         self._below: dict[str, list[str]] = defaultdict(list)
         for file in files:
             self._inside[os.path.dirname(file)].append(file)
-            for folder in tree.list_parents(os.path.dirname(file)):
+            for folder in survey.list_parents(os.path.dirname(file)):
                 self._below[folder].append(file)
 
     def locate(self, path: str, word: str) -> list[str]:
@@ -297,10 +295,10 @@ class _FileIndex:
             return []
         relative = re.sub(r".*\*[^/]*/", "", word + "*" if word.endswith(".") else word).lstrip("/@")
         folder = os.path.dirname(path)
-        for parent in self._tree.list_parents(folder):
+        for parent in self._survey.list_parents(folder):
             pattern = os.path.normpath(os.path.join(parent, relative))
             matching = [file for file in self._inside.get(os.path.dirname(pattern), ()) if match_path(file, pattern)]
             if matching and not relative.endswith("/"):
                 return matching
-        below = self._below.get(self._tree.find_project(folder), ()) if "/" not in relative else ()
+        below = self._below.get(self._survey.find_project(folder), ()) if "/" not in relative else ()
         return [file for file in below if os.path.basename(file) == relative]

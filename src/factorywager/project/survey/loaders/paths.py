@@ -9,7 +9,7 @@ from itertools import islice
 from typing import Final
 
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
-from factorywager.project.survey.tree import RepositoryTree, join_paths
+from factorywager.project.survey.files import Survey, join_paths
 
 _STRING: Final = re.compile(r"""(["'`])((?>\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")
 _PLACEHOLDER: Final = re.compile(r"[$#]?\{[^{}]*\}|\$\w+|%[sv]")
@@ -72,14 +72,14 @@ class SourceFile:
         working_folders: the folders in which it may run.
     """
 
-    def __init__(self, tree: RepositoryTree, path: str, text: str) -> None:
-        self.tree, self.path, self.text = tree, path, strip_comments(text)
+    def __init__(self, survey: Survey, path: str, text: str) -> None:
+        self.survey, self.path, self.text = survey, path, strip_comments(text)
         self.folder = os.path.dirname(path)
         self._definitions: dict[str, str] = {}
-        self.project = tree.find_project(self.folder)
+        self.project = survey.find_project(self.folder)
         self.working_folders = [
             self.project,
-            *(parent for parent in tree.list_parents(self.folder) if len(parent) > len(self.project)),
+            *(parent for parent in survey.list_parents(self.folder) if len(parent) > len(self.project)),
         ]
 
     def find_calls(self, pattern: str) -> Iterator[str]:
@@ -99,8 +99,8 @@ class SourceFile:
         """Files in the working directory."""
         folders = self.working_folders
         if self.path.endswith((".py", ".ipynb")):  # unlike npm, nothing makes Python start in the project's folder
-            folders = [*folders, *self.tree.list_parents(self.project)]
-        return tuple(path for name in names for path in self.tree.find_first(folders, name))
+            folders = [*folders, *self.survey.list_parents(self.project)]
+        return tuple(path for name in names for path in self.survey.find_first(folders, name))
 
     def locate_argument(self, expression: str) -> tuple[str, ...]:
         """The files that an argument names; if it cannot be followed, all that the code names, or else ``.env``."""
@@ -157,16 +157,16 @@ class SourceFile:
             if _WORKING_FOLDER.search(before) or not has_variable:
                 return self.locate_default(relative)
             # A variable that cannot be followed may also name a folder above the app.
-            return self.tree.find_first([*self.working_folders, *self.tree.list_parents(self.project)], relative)
+            return self.survey.find_first([*self.working_folders, *self.survey.list_parents(self.project)], relative)
 
         paths = join_paths(base, [relative])
-        if self.tree.has_dotenv(paths[0]):
+        if self.survey.has_dotenv(paths[0]):
             return paths
         # Without a variable or "..", as in join(__dirname, ".env"), the path counts even if there is no such file.
         if self._find_base(before, steps=0) and not relative.startswith(".."):
             return paths
         # Compiled code runs from another depth than its source.
-        return self.tree.find_first([base, *self.working_folders], relative)
+        return self.survey.find_first([base, *self.working_folders], relative)
 
     def _find_base(self, expression: str, steps: int) -> str | None:
         """The folder that an expression derives from the location of this file."""

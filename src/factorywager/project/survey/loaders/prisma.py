@@ -8,10 +8,11 @@ from typing import Final
 
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from factorywager.project.survey.tree import LoaderUse, RepositoryTree, join_paths, match_path
+from factorywager.project.survey.files import Survey, join_paths, match_path
 
 from .dependencies import PackageManifest
 from .tools import Tool
+from .uses import LoaderUse
 
 _PRISMA: Final = Tool("Prisma")
 _NEEDING_ESCAPES: Final = frozenset(
@@ -20,7 +21,7 @@ _NEEDING_ESCAPES: Final = frozenset(
 
 
 def find_prisma_uses(
-    tree: RepositoryTree, packages: Iterable[PackageManifest], others: Sequence[LoaderUse]
+    survey: Survey, packages: Iterable[PackageManifest], others: Sequence[LoaderUse]
 ) -> Iterator[LoaderUse]:
     """Yield a use for each package with Prisma 6 or earlier. Prisma 7 loads no file.
 
@@ -39,11 +40,11 @@ def find_prisma_uses(
             # A framework such as Next.js needs \$, so Prisma got the backslash in plaintext too.
             yield LoaderUse("dotenv-expand", package.path, paths, tool=_PRISMA)
         else:
-            yield LoaderUse(_choose_loader(tree, paths), package.path, paths, tool=_PRISMA)
+            yield LoaderUse(_choose_loader(survey, paths), package.path, paths, tool=_PRISMA)
 
 
-def _choose_loader(tree: RepositoryTree, paths: Collection[str]) -> str:
+def _choose_loader(survey: Survey, paths: Collection[str]) -> str:
     """Return a loader for which `fw run` puts no backslash before a ``$``."""
-    lines = [line for path in paths for line in index_lines(tree.read_text(path)).values()]
+    lines = [line for path in paths for line in index_lines(survey.read_text(path)).values()]
     has_built_line = any(line.form == "value" and "${" in line.text for line in lines)
     return "prisma" if has_built_line else "prisma-preloaded"

@@ -17,12 +17,12 @@ from factorywager.formats.classification import find_suspicion
 from factorywager.formats.compose import list_values
 from factorywager.formats.structured.yaml_tree import read_documents
 from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines
-from factorywager.project.survey.files import remove_comments
-from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path
+from factorywager.project.survey.files import Survey, join_paths, match_path, remove_comments
 
 from .code import MODE_FILES
 from .dependencies import SERVERLESS_PLUGIN, PackageManifest
 from .tools import Tool
+from .uses import Caveat, LoaderUse
 
 _DATA_FILES: Final = ("serverless.yml", "serverless.yaml", "serverless.json")
 _CONFIG_FILES: Final = frozenset({*_DATA_FILES, "serverless.ts", "serverless.js", "serverless.cjs", "serverless.mjs"})
@@ -39,22 +39,22 @@ _PROVIDER_ENVIRONMENT: Final = re.compile(
 )
 
 
-def find_serverless_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
+def find_serverless_uses(survey: Survey, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
     """Yield the uses of each service that may have the plugin."""
     dependents = {package.folder: package.path for package in packages if SERVERLESS_PLUGIN in package.dependencies}
-    for folder, names in tree.folders.items():
+    for folder, names in survey.folders.items():
         configs = join_paths(folder, sorted(_CONFIG_FILES.intersection(names)))
         if not configs and folder in dependents:  # the configuration has another name
-            yield from _find_uses(tree, _Service(tree, dependents[folder], ""))
+            yield from _find_uses(survey, _Service(survey, dependents[folder], ""))
         for path in configs:
-            service = _Service(tree, path, tree.read_text(path))
+            service = _Service(survey, path, survey.read_text(path))
             if service.has_plugin(is_installed=bool(dependents)):
-                yield from _find_uses(tree, service)
+                yield from _find_uses(survey, service)
 
 
-def _find_uses(tree: RepositoryTree, service: _Service) -> Iterator[LoaderUse]:
+def _find_uses(survey: Survey, service: _Service) -> Iterator[LoaderUse]:
     patterns = service.list_dotenv_files()
-    lines = list(_read_lines(tree, patterns))
+    lines = list(_read_lines(survey, patterns))
     secrets = list(filter(_is_secret, lines))
     needed = frozenset(line.name for line in lines if service.needs_line(line.name))
     expanding = "dotenv-expand" if service.expands else "dotenv"
@@ -71,10 +71,10 @@ def _find_uses(tree: RepositoryTree, service: _Service) -> Iterator[LoaderUse]:
     yield use._replace(needed_lines=needed)
 
 
-def _read_lines(tree: RepositoryTree, patterns: Sequence[str]) -> Iterator[DotenvLine]:
-    for path in tree.dotenv_files:
+def _read_lines(survey: Survey, patterns: Sequence[str]) -> Iterator[DotenvLine]:
+    for path in survey.dotenv_files:
         if any(match_path(path, pattern) for pattern in patterns):
-            yield from index_lines(tree.read_text(path)).values()
+            yield from index_lines(survey.read_text(path)).values()
 
 
 def _is_secret(line: DotenvLine) -> bool:
@@ -84,8 +84,8 @@ def _is_secret(line: DotenvLine) -> bool:
 class _Service:
     """The configuration of one service.  Where it is not understood, the plugin's defaults count."""
 
-    def __init__(self, tree: RepositoryTree, path: str, text: str) -> None:
-        self._tree = tree
+    def __init__(self, survey: Survey, path: str, text: str) -> None:
+        self._survey = survey
         self.path = path
         self._text = remove_comments(text)
         self._document = _parse_document(path, text) if path.endswith(_DATA_FILES) else {}
@@ -148,10 +148,10 @@ class _Service:
     def _read_included(self, name: str) -> Mapping[str, Any]:
         path = os.path.normpath(os.path.join(os.path.dirname(self.path), name))
         folder, file = os.path.split(path)
-        if file not in self._tree.folders.get(folder, ()):  # it is missing, or outside the repository
+        if file not in self._survey.folders.get(folder, ()):  # it is missing, or outside the repository
             return {}
         if path not in self._included:
-            self._included[path] = _parse_document(path, self._tree.read_text(path))
+            self._included[path] = _parse_document(path, self._survey.read_text(path))
         return self._included[path]
 
 

@@ -7,8 +7,8 @@ import re
 from typing import Final
 
 from factorywager.formats.dockerfile import is_dockerfile
+from factorywager.project.survey.files import Survey
 from factorywager.project.survey.starts.servers import is_quadlet_file, is_unit_file
-from factorywager.project.survey.tree import RepositoryTree
 
 from .code import LANGUAGES
 from .mentions import RUNS_COMMAND, DotenvMention
@@ -29,7 +29,7 @@ _SETS_ENVIRONMENT: Final = re.compile(
 _EXPORTS_WITHOUT_COMMENTS: Final = re.compile(r"\b(?:export|env) +(?:PATH +)?(?:\$+\(|`).*(?:grep -E?vE?|sed|awk) .*#")
 
 
-def is_text_reader(tree: RepositoryTree, mention: DotenvMention, *, has_references: bool) -> bool:
+def is_text_reader(survey: Survey, mention: DotenvMention, *, has_references: bool) -> bool:
     """Whether a mention misses secrets even under `fw run`.
 
     Args:
@@ -41,7 +41,7 @@ def is_text_reader(tree: RepositoryTree, mention: DotenvMention, *, has_referenc
         return False
     if not mention.line:
         return True
-    text = tree.read_text(mention.path)
+    text = survey.read_text(mention.path)
     line = "".join(text.split("\n")[mention.line - 1 : mention.line])
     if _JUDGED_LINE.search(line):
         return False

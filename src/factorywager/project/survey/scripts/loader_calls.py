@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import get_current_directory, identify_path
 from factorywager.project.dotenv.syntax.loaders import NODE, PYTHON
-from factorywager.project.survey.files import MAX_SOURCE_FILES, read_source, remove_comments
+from factorywager.project.survey.files import MAX_SOURCE_FILES, read_text, remove_comments
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.syntax.loaders import DotenvLoader
@@ -78,7 +78,7 @@ def _follow_imports(entry: str, runtime: str | None) -> Iterator[tuple[str, str]
         if path in seen:
             continue
         seen.add(path)
-        text = remove_comments(read_source(path))
+        text = remove_comments(read_text(path))
         yield path, text
 
         folder = os.path.dirname(path)

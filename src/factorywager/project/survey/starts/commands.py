@@ -9,7 +9,7 @@ from itertools import filterfalse, islice
 from typing import Final
 
 from factorywager.formats.compose import is_default_file
-from factorywager.project.survey.files import read_folder
+from factorywager.project.survey.files import Survey, join_paths, read_folder
 from factorywager.project.survey.loaders.commands import (
     ENV_FILE_OPTION,
     SEPARATOR,
@@ -20,7 +20,6 @@ from factorywager.project.survey.loaders.commands import (
     may_be_program,
 )
 from factorywager.project.survey.loaders.dependencies import read_package
-from factorywager.project.survey.tree import RepositoryTree, join_paths
 
 from .record import BrokenStart, list_files_below, list_project_files
 
@@ -45,19 +44,19 @@ _YAML_ASSIGNMENT: Final = re.compile(r"""(?m)^[ \t]*(\w+) *[?:]?= *["']?([\w./-]
 _VOLUME: Final = re.compile(r"""\s(?:(?:-v|--volume)[ =]["']?|--mount[ =]\S*?\b(?:source|src)=["']?)(\.[^\s:,"']*)""")
 
 
-def find_command_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
+def find_command_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
     """The starts in one file, if it is a script or a README."""
-    for command, folders in _split_commands(tree, path, _read_commands(tree, path)):
-        for start in _find_docker_starts(tree, path, _WORKING_FOLDER.sub(".", command), folders):
+    for command, folders in _split_commands(survey, path, _read_commands(survey, path)):
+        for start in _find_docker_starts(survey, path, _WORKING_FOLDER.sub(".", command), folders):
             yield start._replace(is_repeated=not _is_readme(path), way="docker run")
-        yield from _find_manager_starts(tree, path, command)
+        yield from _find_manager_starts(survey, path, command)
 
 
-def find_compose_files_with_other_env(tree: RepositoryTree) -> set[str]:
+def find_compose_files_with_other_env(survey: Survey) -> set[str]:
     """The Compose files that the project starts only with ``--env-file OTHER``, which takes the place of .env."""
     with_other: set[str] = set()
     with_dotenv: set[str] = set()
-    for command, folders in _list_compose_commands(tree):
+    for command, folders in _list_compose_commands(survey):
         files: list[str] = []
         for word in _COMPOSE_FILE_OPTION.findall(command):
             candidates = (path for folder in folders for path in join_paths(folder, [word]))
@@ -74,15 +73,15 @@ def find_compose_files_with_other_env(tree: RepositoryTree) -> set[str]:
     return set(filterfalse(is_default_file, with_other - with_dotenv))
 
 
-def _list_compose_commands(tree: RepositoryTree) -> Iterator[tuple[str, list[str]]]:
+def _list_compose_commands(survey: Survey) -> Iterator[tuple[str, list[str]]]:
     """Yield the Compose commands of scripts, READMEs and GitHub's workflows, as `_split_commands` does."""
-    paths = (f"{folder}{os.sep}{name}" for folder, names in tree.folders.items() for name in names)
-    texts = {path: _read_commands(tree, path) for path in paths}
-    workflows = read_folder(os.path.join(tree.top, ".github", "workflows"))
-    texts |= {path: tree.read_text(path) for path in join_paths(workflows.path, workflows.files)}
+    paths = (f"{folder}{os.sep}{name}" for folder, names in survey.folders.items() for name in names)
+    texts = {path: _read_commands(survey, path) for path in paths}
+    workflows = read_folder(os.path.join(survey.top, ".github", "workflows"))
+    texts |= {path: survey.read_text(path) for path in join_paths(workflows.path, workflows.files)}
 
     for path, text in texts.items():
-        for command, folders in _split_commands(tree, path, _expand_yaml_names(text)):
+        for command, folders in _split_commands(survey, path, _expand_yaml_names(text)):
             if "compose" in command:
                 yield command, folders
 
@@ -93,7 +92,7 @@ def _expand_yaml_names(script: str) -> str:
     return re.sub(r"\$[{(]?(\w+)[})]?", lambda match: names.get(match[1], match[0]), script)
 
 
-def _split_commands(tree: RepositoryTree, path: str, text: str) -> Iterator[tuple[str, list[str]]]:
+def _split_commands(survey: Survey, path: str, text: str) -> Iterator[tuple[str, list[str]]]:
     """Yield each command of a file that mentions Docker or a process manager, with the folders in which it may run."""
     if not _KEYWORDS.search(text):
         return
@@ -102,7 +101,7 @@ def _split_commands(tree: RepositoryTree, path: str, text: str) -> Iterator[tupl
     for line in expand_variables(text.replace("\\\n", " ")).split("\n"):
         if len(line) >= _MAX_LINE_LENGTH:
             continue
-        folders = list(dict.fromkeys([folder, tree.find_project(folder), tree.top]))
+        folders = list(dict.fromkeys([folder, survey.find_project(folder), survey.top]))
         for command in SEPARATOR.split(line):
             if changed := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
                 folders = [join_paths(start, [changed[1]])[0] for start in folders]
@@ -113,44 +112,44 @@ def _is_readme(path: str) -> bool:
     return os.path.basename(path).lower().startswith("readme")
 
 
-def _read_commands(tree: RepositoryTree, path: str) -> str:
+def _read_commands(survey: Survey, path: str) -> str:
     """The text of a README, or the commands of a script without comments; empty for any other file."""
     if _is_readme(path):
-        return tree.read_text(path)
+        return survey.read_text(path)
 
     folder, name = os.path.split(path)
     if name in ("package.json", "composer.json"):
-        package = read_package(tree, folder, name)
+        package = read_package(survey, folder, name)
         return "\n".join(package.scripts if package else ())
     if name.endswith(("launch.json", "devcontainer.json")):  # see `editors`
         return ""
-    if is_script(name) or name.endswith(".rake") or may_be_program(tree, folder, name):
-        return re.sub(r"(?m)^[ \t]*(?:#|//).*| #+ .*", "", tree.read_text(path))
+    if is_script(name) or name.endswith(".rake") or may_be_program(survey, folder, name):
+        return re.sub(r"(?m)^[ \t]*(?:#|//).*| #+ .*", "", survey.read_text(path))
     return ""
 
 
-def _find_docker_starts(tree: RepositoryTree, path: str, command: str, folders: list[str]) -> Iterator[BrokenStart]:
+def _find_docker_starts(survey: Survey, path: str, command: str, folders: list[str]) -> Iterator[BrokenStart]:
     if not is_docker_command(re.split(r"--env-file| -v ", command)[0]):
         return
     passed = re.findall(r"""\s(?:-e ?|--env[ =])["']?(\w+)""", command)
-    if files := locate_dotenv_files(tree, folders, ENV_FILE_OPTION.findall(command)):
+    if files := locate_dotenv_files(survey, folders, ENV_FILE_OPTION.findall(command)):
         yield BrokenStart(_ENV_FILE, path, files, passed)
         return
     # A container that mounts the whole folder and publishes no port is usually a tool, such as a linter.
     is_server = re.search(r"\s(?:-p|--publish|--net(?:work)?[ =]host)\b", command) is not None
     for source in _VOLUME.findall(command):
-        if files := locate_dotenv_files(tree, folders, [source]):
+        if files := locate_dotenv_files(survey, folders, [source]):
             yield BrokenStart(_MOUNTED, path, files, passed, has_own_copy=True)
         elif is_server:
-            below = list_files_below(tree, join_paths(tree.find_project(folders[0]), [source])[0])
+            below = list_files_below(survey, join_paths(survey.find_project(folders[0]), [source])[0])
             yield BrokenStart(_MOUNTED, path, below, passed, needs_loader=True, has_own_copy=True)
 
 
-def _find_manager_starts(tree: RepositoryTree, path: str, command: str) -> Iterator[BrokenStart]:
+def _find_manager_starts(survey: Survey, path: str, command: str) -> Iterator[BrokenStart]:
     is_served = "fw run" in command or PM2_IN_FOREGROUND.search(command)
     if re.search(r"\bpm2 +(?:start|restart|reload)", command) and not is_served:
-        yield BrokenStart(PM2, path, list_project_files(tree, path), needs_loader=True, way="pm2")
+        yield BrokenStart(PM2, path, list_project_files(survey, path), needs_loader=True, way="pm2")
     if re.search(r"\b(?:foreman|honcho) +export\b", command):
-        procfile = tree.read_text(os.path.join(tree.find_project(os.path.dirname(path)), "Procfile"))
+        procfile = survey.read_text(os.path.join(survey.find_project(os.path.dirname(path)), "Procfile"))
         if "fw run" not in procfile:
-            yield BrokenStart(_EXPORTED, path, list_project_files(tree, path), way="exported Procfile")
+            yield BrokenStart(_EXPORTED, path, list_project_files(survey, path), way="exported Procfile")

@@ -16,8 +16,8 @@ from factorywager.formats.structured.yaml_tree import blank_yaml_comments
 from factorywager.model.paths import make_relative_path
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.location import is_within
+from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.loaders.containers import read_compose_text
-from factorywager.project.survey.tree import RepositoryTree, join_paths
 
 from .record import BrokenStart, list_files_below
 
@@ -32,10 +32,10 @@ _CONTAINER: Final = (
 BUILD_ADVICE: Final = "; a build step that needs one must get it as a build secret"
 
 
-def list_services(tree: RepositoryTree, path: str) -> list[ComposeService]:
+def list_services(survey: Survey, path: str) -> list[ComposeService]:
     """The services of a file; none if it is not a valid Compose file."""
     with suppress(CorruptError):  # `find_compose_uses` reports it
-        return parse_services(path, read_compose_text(tree, path, _SERVICE_KEY))
+        return parse_services(path, read_compose_text(survey, path, _SERVICE_KEY))
     return []
 
 
@@ -44,13 +44,13 @@ def is_for_dev_container(path: str) -> bool:
     return ".devcontainer" in path.split(os.sep)
 
 
-def read_compose_files(tree: RepositoryTree, paths: Iterable[str]) -> dict[str, str]:
+def read_compose_files(survey: Survey, paths: Iterable[str]) -> dict[str, str]:
     """The text of each Compose file among these paths, without comments."""
-    texts = {path: read_compose_text(tree, path, _SERVICE_KEY) for path in paths}
+    texts = {path: read_compose_text(survey, path, _SERVICE_KEY) for path in paths}
     return {path: blank_yaml_comments(text) for path, text in texts.items() if text}
 
 
-def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]) -> Iterator[BrokenStart]:
+def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> Iterator[BrokenStart]:
     """The services in whose containers the app finds a dotenv file.
 
     Args:
@@ -65,12 +65,12 @@ def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]
             continue
 
         passed = {name for layer in layers for name in layer.list_variables()}
-        passed.update(name for path in env_files for name in index_lines(tree.read_text(path)))
+        passed.update(name for path in env_files for name in index_lines(survey.read_text(path)))
         mounts = service.list_mounts()
-        for file in _list_visible_files(tree, service, mounts, is_app_known=bool(env_files)):
-            if _is_replaced(tree, file, service, layers):
+        for file in _list_visible_files(survey, service, mounts, is_app_known=bool(env_files)):
+            if _is_replaced(survey, file, service, layers):
                 continue
-            is_mounted = any(file in list_files_below(tree, mount) for mount in mounts)
+            is_mounted = any(file in list_files_below(survey, mount) for mount in mounts)
             yield BrokenStart(
                 _CONTAINER if is_mounted else _CONTAINER + BUILD_ADVICE,
                 service.path,
@@ -88,19 +88,19 @@ def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]
             )
 
 
-def list_advised_dockerfiles(tree: RepositoryTree, services: Sequence[ComposeService]) -> set[str]:
+def list_advised_dockerfiles(survey: Survey, services: Sequence[ComposeService]) -> set[str]:
     """The Dockerfiles whose copy of a dotenv file a service uses, so that the advice for that service covers them."""
     dockerfiles = set()
     for service in services:
         if build := service.locate_build():
             layers = _list_layers(service, services)
-            copied = list_copied_files(tree.dotenv_files, *build, tree.read_text)
-            if not any(_is_replaced(tree, file, service, layers) for file in copied):
+            copied = list_copied_files(survey.dotenv_files, *build, survey.read_text)
+            if not any(_is_replaced(survey, file, service, layers) for file in copied):
                 dockerfiles.add(build[0])
     return dockerfiles
 
 
-def _is_replaced(tree: RepositoryTree, file: str, service: ComposeService, layers: Sequence[ComposeService]) -> bool:
+def _is_replaced(survey: Survey, file: str, service: ComposeService, layers: Sequence[ComposeService]) -> bool:
     """Whether another file is mounted over each of a container's copies of a file: ``./server.env:/app/.env``."""
     mounts: dict[str, str] = {}
     for layer in layers:
@@ -114,13 +114,13 @@ def _is_replaced(tree: RepositoryTree, file: str, service: ComposeService, layer
     build = service.locate_build()
     if build and is_within(file, build[1]):
         dockerfile, context = build
-        copies += locate_copies(make_relative_path(file, context), tree.read_text(dockerfile))
+        copies += locate_copies(make_relative_path(file, context), survey.read_text(dockerfile))
 
     return bool(copies) and all(mounts.get(copy, file) != file for copy in copies)
 
 
 def _list_visible_files(
-    tree: RepositoryTree, service: ComposeService, mounts: Sequence[str], *, is_app_known: bool
+    survey: Survey, service: ComposeService, mounts: Sequence[str], *, is_app_known: bool
 ) -> list[str]:
     """The dotenv files in a container.
 
@@ -128,10 +128,10 @@ def _list_visible_files(
         is_app_known: whether the service names its app's file, so that those of other apps in subfolders do not count.
     """
     roots = list(mounts)
-    files = [file for mount in mounts for file in list_files_below(tree, mount)]
+    files = [file for mount in mounts for file in list_files_below(survey, mount)]
     if build := service.locate_build():
         roots.append(build[1])
-        files += list_copied_files(tree.dotenv_files, *build, tree.read_text)
+        files += list_copied_files(survey.dotenv_files, *build, survey.read_text)
     named = service.list_env_files()
     own = [file for file in files if file in (*roots, *named) or os.path.dirname(file) in roots]
     return list(dict.fromkeys(own if is_app_known else files))

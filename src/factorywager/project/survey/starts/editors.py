@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from factorywager.formats.structured.json_text import blank_comments
 from factorywager.model.settings import SOCKET
+from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.loaders.commands import ENV_FILE_OPTION, locate_dotenv_files
-from factorywager.project.survey.tree import RepositoryTree, join_paths
 from factorywager.stores.container_volumes import is_on_container_volume
 
 from .record import BrokenStart, list_files_below
@@ -44,59 +44,59 @@ _JETBRAINS_NOT_THE_APP: Final = re.compile(r'(?i)default="true"|type="[^"]*(?:re
 _JETBRAINS_PYTHON: Final = re.compile(r'type="(?:Python|tests")')
 
 
-def find_editor_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
+def find_editor_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
     """The starts in one file, if it is VS Code's launch file or describes a dev container."""
     folder, name = os.path.split(path)
     if name == "launch.json":
-        document = _read_json(tree, path)
+        document = _read_json(survey, path)
         configurations = document.get("configurations") if isinstance(document, dict) else None
         for configuration in _list_objects(configurations):
-            yield from _find_launch_starts(tree, path, folder.removesuffix(f"{os.sep}.vscode"), configuration)
+            yield from _find_launch_starts(survey, path, folder.removesuffix(f"{os.sep}.vscode"), configuration)
     elif name in ("devcontainer.json", ".devcontainer.json") and not is_on_container_volume(path):
-        yield from _find_dev_container_starts(tree, path)
+        yield from _find_dev_container_starts(survey, path)
 
 
-def _find_dev_container_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
-    text = json.dumps(_read_json(tree, path))
+def _find_dev_container_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
+    text = json.dumps(_read_json(survey, path))
     if SOCKET.variable in text:
         return
     workspace = os.path.dirname(path).partition(f"{os.sep}.devcontainer")[0]
-    files = list_files_below(tree, workspace)
+    files = list_files_below(survey, workspace)
     start = BrokenStart(_DEV_CONTAINER, path, files, _PASSED.findall(text), way="dev container")
     rebuild = BrokenStart(_REBUILD, path, files, way=start.way)
     if '"dockerComposeFile"' in text:  # its services get their own advice
         yield rebuild._replace(text=_REBUILD.replace(" {only}", ""))
         return
-    named = locate_dotenv_files(tree, [workspace], ENV_FILE_OPTION.findall(text))
+    named = locate_dotenv_files(survey, [workspace], ENV_FILE_OPTION.findall(text))
     yield start._replace(paths=named, is_repeated=True, needs_all=True)
     yield start._replace(paths=set(start.paths) - set(named), has_own_copy=True, needs_all=True)
     yield rebuild
 
 
-def find_jetbrains_starts(tree: RepositoryTree, project: str) -> Iterator[BrokenStart]:
+def find_jetbrains_starts(survey: Survey, project: str) -> Iterator[BrokenStart]:
     """The run configurations of one project.  They are in hidden folders, which the walk skips."""
     paths = [os.path.join(project, ".idea", "workspace.xml")]
     for folder in join_paths(project, _JETBRAINS_FOLDERS):
         with suppress(OSError):
             paths += join_paths(folder, sorted(name for name in os.listdir(folder) if name.endswith(".xml")))
     for path in paths:
-        for text in _JETBRAINS_CONFIGURATION.findall(tree.read_text(path)):
+        for text in _JETBRAINS_CONFIGURATION.findall(survey.read_text(path)):
             if not _JETBRAINS_NOT_THE_APP.search(text.partition(">")[0]) and not _RUNS_FW.search(text):
                 words = re.findall(r'"([^"]*\.env[^"]*)"', text.replace("$PROJECT_DIR$/", ""))
                 start = _describe_start(path, is_python=bool(_JETBRAINS_PYTHON.search(text.partition(">")[0])))
-                yield start._replace(paths=locate_dotenv_files(tree, [project], words))
-                yield start._replace(paths=list_files_below(tree, project), needs_loader=True)
+                yield start._replace(paths=locate_dotenv_files(survey, [project], words))
+                yield start._replace(paths=list_files_below(survey, project), needs_loader=True)
 
 
-def find_zed_starts(tree: RepositoryTree, project: str) -> Iterator[BrokenStart]:
+def find_zed_starts(survey: Survey, project: str) -> Iterator[BrokenStart]:
     """The debug configurations of one project, whose keys are those of VS Code.  The walk skips their folder."""
     path = os.path.join(project, ".zed", "debug.json")
-    for configuration in _list_objects(_read_json(tree, path)):
-        yield from _find_launch_starts(tree, path, project, configuration)
+    for configuration in _list_objects(_read_json(survey, path)):
+        yield from _find_launch_starts(survey, path, project, configuration)
 
 
 def _find_launch_starts(
-    tree: RepositoryTree, path: str, workspace: str, configuration: Mapping[str, Any]
+    survey: Survey, path: str, workspace: str, configuration: Mapping[str, Any]
 ) -> Iterator[BrokenStart]:
     kind = str(configuration.get("type"))
     is_attached = configuration.get("request") == "attach"
@@ -111,9 +111,9 @@ def _find_launch_starts(
         start = start._replace(text=_NODE_EDITOR)
 
     if words:
-        yield start._replace(paths=locate_dotenv_files(tree, [workspace], words))
+        yield start._replace(paths=locate_dotenv_files(survey, [workspace], words))
     elif not _PROGRAM_KEYS.isdisjoint(configuration):
-        yield start._replace(paths=list_files_below(tree, workspace), needs_loader=True)
+        yield start._replace(paths=list_files_below(survey, workspace), needs_loader=True)
         if kind in ("python", "debugpy"):  # the Python extension loads .env by default
             yield start._replace(paths=join_paths(workspace, [".env"]))
 
@@ -126,8 +126,8 @@ def _list_objects(array: object) -> list[dict[str, Any]]:
     return [element for element in array if isinstance(element, dict)] if isinstance(array, list) else []
 
 
-def _read_json(tree: RepositoryTree, path: str) -> object:
+def _read_json(survey: Survey, path: str) -> object:
     try:
-        return json.loads(blank_comments(tree.read_text(path)))
+        return json.loads(blank_comments(survey.read_text(path)))
     except (ValueError, RecursionError):  # the editor cannot use it either
         return None

@@ -6,7 +6,7 @@ import os
 from collections.abc import Collection
 from typing import NamedTuple
 
-from factorywager.project.survey.tree import RepositoryTree
+from factorywager.project.survey.files import Survey
 
 
 class BrokenStart(NamedTuple):
@@ -45,11 +45,11 @@ class BrokenStart(NamedTuple):
     is_built: bool = False
 
 
-def list_files_below(tree: RepositoryTree, path: str) -> list[str]:
+def list_files_below(survey: Survey, path: str) -> list[str]:
     """The dotenv files in a folder and its subfolders, or the path itself if it is one."""
-    return [file for file in tree.dotenv_files if file == path or file.startswith(path + os.sep)]
+    return [file for file in survey.dotenv_files if file == path or file.startswith(path + os.sep)]
 
 
-def list_project_files(tree: RepositoryTree, evidence: str) -> list[str]:
+def list_project_files(survey: Survey, evidence: str) -> list[str]:
     """The dotenv files of the app that a file belongs to; at the root of a monorepo, those of every app."""
-    return list_files_below(tree, tree.find_project(os.path.dirname(evidence)))
+    return list_files_below(survey, survey.find_project(os.path.dirname(evidence)))

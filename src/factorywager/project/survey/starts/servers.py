@@ -12,8 +12,9 @@ from factorywager.formats.dockerfile import is_dockerfile
 from factorywager.model.home import user_home
 from factorywager.model.paths import identify_path, make_relative_path
 from factorywager.project.dotenv.syntax.loaders import LOADERS
+from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.loaders.commands import ENV_FILE_OPTION, find_command_uses, is_docker_command
-from factorywager.project.survey.tree import LoaderUse, RepositoryTree, join_paths
+from factorywager.project.survey.loaders.uses import LoaderUse
 
 from .commands import DOCKER_ADVICE, PM2, PM2_IN_FOREGROUND
 from .record import BrokenStart, list_project_files
@@ -57,59 +58,59 @@ def is_quadlet_file(name: str) -> bool:
     return is_unit_file(name.replace(".container", ".service")) and ".container" in name
 
 
-def find_server_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
+def find_server_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
     """The starts in one file of the repository, if it configures a process manager."""
     name = os.path.basename(path)
     if is_unit_file(name):
-        yield from _find_unit_starts(tree, path)
+        yield from _find_unit_starts(survey, path)
     elif is_quadlet_file(name):
-        text = tree.read_text(path)
-        files = [file for written in _list_quadlet_files(text) for file in _match_unit_path(tree, path, written)]
+        text = survey.read_text(path)
+        files = [file for written in _list_quadlet_files(text) for file in _match_unit_path(survey, path, written)]
         yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
     elif re.fullmatch(r"(?:ecosystem|pm2)(?:\.\w+)*\.(?:[cm]?js|json|ya?ml)", name):
-        folder = tree.find_project(os.path.dirname(path))
-        launchers = (tree.read_text(file) for file in join_paths(folder, ["package.json", "Dockerfile", "Procfile"]))
+        folder = survey.find_project(os.path.dirname(path))
+        launchers = (survey.read_text(file) for file in join_paths(folder, ["package.json", "Dockerfile", "Procfile"]))
         if not any(map(PM2_IN_FOREGROUND.search, launchers)):
-            yield BrokenStart(PM2, path, list_project_files(tree, path), needs_loader=True, way="pm2")
+            yield BrokenStart(PM2, path, list_project_files(survey, path), needs_loader=True, way="pm2")
     elif name.endswith((".conf", ".ini")):
-        text = tree.read_text(path)
-        if "[program:" in text and not _RUNS_FW.search(text) and not _is_for_image(tree, path):
-            yield BrokenStart(_SUPERVISOR, path, list_project_files(tree, path), needs_loader=True, way="Supervisor")
+        text = survey.read_text(path)
+        if "[program:" in text and not _RUNS_FW.search(text) and not _is_for_image(survey, path):
+            yield BrokenStart(_SUPERVISOR, path, list_project_files(survey, path), needs_loader=True, way="Supervisor")
 
 
-def find_installed_starts(tree: RepositoryTree) -> Iterator[BrokenStart]:
+def find_installed_starts(survey: Survey) -> Iterator[BrokenStart]:
     """The systemd services of this machine that use one of the repository's dotenv files or run beside it."""
     config = os.environ.get("XDG_CONFIG_HOME") or os.path.join(user_home() or os.sep, ".config")
     for folder in (os.path.join(config, "systemd", "user"), _SYSTEM_UNITS):
         with suppress(OSError):
             for path in join_paths(folder, sorted(filter(is_unit_file, os.listdir(folder)))):
-                text = tree.read_text(path)
+                text = survey.read_text(path)
                 if _is_served(text):
                     continue
 
                 working = _read_setting(text, "WorkingDirectory")
                 named = [os.path.join(*working[-1:], file) for file in _list_unit_files(text)]
-                named += _list_loaded_files(tree, path, text, working[-1:])
-                if files := _find_same_files(tree, named):
+                named += _list_loaded_files(survey, path, text, working[-1:])
+                if files := _find_same_files(survey, named):
                     yield BrokenStart(_choose_advice(text), path, files, is_repeated=True)
                     continue
                 beside = (os.path.join(directory, ".env") for directory in working)
-                yield BrokenStart(_SYSTEMD, path, _find_same_files(tree, beside), needs_loader=True, is_repeated=True)
+                yield BrokenStart(_SYSTEMD, path, _find_same_files(survey, beside), needs_loader=True, is_repeated=True)
 
     for folder in (os.path.join(config, "containers", "systemd"), _SYSTEM_QUADLETS):
         with suppress(OSError):
             for path in join_paths(folder, sorted(filter(is_quadlet_file, os.listdir(folder)))):
-                text = tree.read_text(path)
-                files = _find_same_files(tree, join_paths(folder, _list_quadlet_files(text)))
+                text = survey.read_text(path)
+                files = _find_same_files(survey, join_paths(folder, _list_quadlet_files(text)))
                 yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
 
 
-def find_php_starts(tree: RepositoryTree, uses: Iterable[LoaderUse]) -> Iterator[BrokenStart]:
+def find_php_starts(survey: Survey, uses: Iterable[LoaderUse]) -> Iterator[BrokenStart]:
     """One start for each PHP app.  Its server is usually configured outside the repository."""
-    projects = {tree.find_project(os.path.dirname(use.evidence)): use for use in uses if _is_php(use)}
+    projects = {survey.find_project(os.path.dirname(use.evidence)): use for use in uses if _is_php(use)}
     for project, use in projects.items():
-        is_laravel = "laravel/framework" in tree.read_text(os.path.join(project, "composer.json"))
-        files = [file for file in tree.dotenv_files if os.path.dirname(file) in map(os.path.dirname, use.paths)]
+        is_laravel = "laravel/framework" in survey.read_text(os.path.join(project, "composer.json"))
+        files = [file for file in survey.dotenv_files if os.path.dirname(file) in map(os.path.dirname, use.paths)]
         # It has no `way`, and so stays a warning: most developers serve a PHP app with one of these.
         yield BrokenStart(_LARAVEL if is_laravel else _PHP, use.evidence, files)
 
@@ -118,26 +119,26 @@ def _is_php(use: LoaderUse) -> bool:
     return use.loader in LOADERS and LOADERS[use.loader].is_php
 
 
-def _find_unit_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
-    text = tree.read_text(path)
+def _find_unit_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
+    text = survey.read_text(path)
     if "[Service]" not in text or _is_served(text):
         return
     working = _read_setting(text, "WorkingDirectory")[-1:]
     named = [os.path.join(*working, file) for file in _list_unit_files(text)]
-    named = named or _list_loaded_files(tree, path, text, working or [os.sep])
+    named = named or _list_loaded_files(survey, path, text, working or [os.sep])
     if not named:
-        yield BrokenStart(_SYSTEMD, path, list_project_files(tree, path), needs_loader=True, way="systemd")
+        yield BrokenStart(_SYSTEMD, path, list_project_files(survey, path), needs_loader=True, way="systemd")
     for written in named:
-        yield BrokenStart(_choose_advice(text), path, _match_unit_path(tree, path, written), is_repeated=True)
+        yield BrokenStart(_choose_advice(text), path, _match_unit_path(survey, path, written), is_repeated=True)
 
 
-def _match_unit_path(tree: RepositoryTree, unit: str, written: str) -> list[str]:
+def _match_unit_path(survey: Survey, unit: str, written: str) -> list[str]:
     """A unit in the repository names the folder of an installation, so only the end of its paths can be compared."""
     if written.startswith("/etc/"):  # a file of the server, and not of a checkout
         return []
-    candidates = [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, tree.top))]
-    project = tree.find_project(os.path.dirname(unit))
-    candidates += [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, project))]
+    candidates = [file for file in survey.dotenv_files if f"/{written}".endswith(_format_tail(file, survey.top))]
+    project = survey.find_project(os.path.dirname(unit))
+    candidates += [file for file in survey.dotenv_files if f"/{written}".endswith(_format_tail(file, project))]
     return sorted(candidates, key=len)[-1:]
 
 
@@ -147,10 +148,10 @@ def _list_unit_files(unit: str) -> list[str]:
     return [*_read_setting(unit, "EnvironmentFile"), *ENV_FILE_OPTION.findall(" ".join(commands))]
 
 
-def _list_loaded_files(tree: RepositoryTree, path: str, unit: str, folders: list[str]) -> list[str]:
+def _list_loaded_files(survey: Survey, path: str, unit: str, folders: list[str]) -> list[str]:
     """The files of the loaders in a unit's command, such as ``dotenv run``, if it runs in one of these folders."""
     commands = _read_setting(unit, "ExecStart") if folders else []
-    return [file for line in commands for use in find_command_uses(tree, path, line, folders) for file in use.paths]
+    return [file for line in commands for use in find_command_uses(survey, path, line, folders) for file in use.paths]
 
 
 def _choose_advice(unit: str) -> str:
@@ -189,17 +190,17 @@ def _read_setting(unit: str, key: str) -> list[str]:
     return [value.strip().replace("%h", user_home() or "%h") for value in values]
 
 
-def _find_same_files(tree: RepositoryTree, paths: Iterable[str]) -> list[str]:
+def _find_same_files(survey: Survey, paths: Iterable[str]) -> list[str]:
     wanted = {identify_path(path) for path in paths if os.path.isabs(path) and "\0" not in path}
-    return [file for file in tree.dotenv_files if wanted and identify_path(file) in wanted]
+    return [file for file in survey.dotenv_files if wanted and identify_path(file) in wanted]
 
 
-def _is_for_image(tree: RepositoryTree, path: str) -> bool:
+def _is_for_image(survey: Survey, path: str) -> bool:
     """Whether a file configures the inside of a container, whose own start decides what it gets."""
-    if "docker" in make_relative_path(path, tree.top).lower():
+    if "docker" in make_relative_path(path, survey.top).lower():
         return True
-    for folder in tree.list_parents(os.path.dirname(path)):
-        for dockerfile in join_paths(folder, filter(is_dockerfile, tree.folders.get(folder, ()))):
-            if "supervisor" in tree.read_text(dockerfile):
+    for folder in survey.list_parents(os.path.dirname(path)):
+        for dockerfile in join_paths(folder, filter(is_dockerfile, survey.folders.get(folder, ()))):
+            if "supervisor" in survey.read_text(dockerfile):
                 return True
     return False

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from factorywager.errors import CorruptError
 from factorywager.model.paths import identify_path
-from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.files import read_text, remove_comments
 from factorywager.system.repositories import list_search_path
 
 from .task import ALL_TASKS, Task
@@ -44,7 +44,7 @@ def prefers_own_values(path: str) -> bool:
     """Whether the project has turned on the experiment with which a Taskfile's values win over the environment."""
     for folder in list_search_path(os.path.dirname(path)):
         for name in (".taskrc.yml", ".taskrc.yaml"):
-            text = remove_comments(read_source(os.path.join(folder, name)))
+            text = remove_comments(read_text(os.path.join(folder, name)))
             if switch := re.search(r"\bENV_PRECEDENCE: *(\d+)", text):
                 return switch[1] == "1"
     return False
@@ -58,7 +58,7 @@ def _read_with_includes(path: str, namespaces: Sequence[str] = ("",), parents: S
         parents: the real paths of the files that include it.
     """
     real_path = identify_path(path)
-    taskfile = {} if real_path in parents else _parse_taskfile(path, read_source(path))
+    taskfile = {} if real_path in parents else _parse_taskfile(path, read_text(path))
     tasks = list(_list_own_tasks(path, taskfile, namespaces))
     for name, include in _get_mapping(taskfile, "includes").items():
         options = include if isinstance(include, dict) else {"taskfile": include}
