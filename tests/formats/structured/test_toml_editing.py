@@ -63,6 +63,7 @@ def test_insert_items_fails_for_an_array_of_tables(newline):
     ("before", "path", "after"),
     [
         ("k = [1, 2]\n", ("k", 1), "k = [1]\n"),
+        ("k = [1\n  , 2\n]\n", ("k", 0), "k = [\n   2\n]\n"),
         ("k = [\n  1,\n  2, # why\n]\n", ("k", 0), "k = [\n  2, # why\n]\n"),
         ("[t]\na = 1\n# of b\nb = 2\n", ("t", "a"), "[t]\n# of b\nb = 2\n"),
         ("x = 1\n\n[t.a]\nk = 1\n\n# of u\n[u]\n", ("t", "a"), "x = 1\n\n# of u\n[u]\n"),
