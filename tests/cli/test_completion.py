@@ -145,7 +145,7 @@ def test_a_projects_variables_are_offered_as_they_are_declared(command: CommandL
 def test_a_teams_monorepo_offers_the_variables_of_its_apps(command: CommandLine) -> None:
     command.directory /= "shop"
     create_monorepo(command.directory, 2)
-    for line in ("import --yes", "team init ada", "allow", "team push --yes"):
+    for line in ("import --yes", "team init ada", "team push NEXTAUTH_SECRET APP0_TOKEN APP1_TOKEN"):
         command.fw(line)
     assert _offers("fw get APP", command) == {"APP0_TOKEN", "APP1_TOKEN"}
     command.directory /= "apps/app1"

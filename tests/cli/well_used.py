@@ -40,13 +40,13 @@ def build_setting(user):
     user.fw(f"team add bob {SOMEBODY}")
     user.fw("allow")
     user.fw("allow --profile production")
-    user.fw("team push --yes")
-    user.fw("team push --yes --profile production")
     for app in (MEMBER, "apps/web"):
         user.directory = root / app
         user.fw("allow")
         user.fw("team push --yes")
     user.directory = root
+    user.fw("team push --yes")
+    user.fw("team push --yes --profile production")
     user.prepare_protection()
     user.fw("protect DEPLOY_KEY --yes")
     user.fw(f"store backup {user.home}/saved --to {PUBLIC}")

@@ -38,6 +38,7 @@ def create_team_project(root: Path, size: int, fw: Callable[[str], object]) -> N
     fw(f"protect {PROTECTED} --profile production")
     fw("team init ada")
     fw("allow")
+    fw(" ".join(["team push --yes", *own]))
     fw("team push --yes")
     fw("audit on")
 

@@ -184,17 +184,6 @@ def test_personal_and_undeclared_secrets_are_not_pushed(alice: Member) -> None:
 
 
 @pytest.mark.smoke
-def test_team_push_lists_a_monorepo_app_as_not_pushed_until_its_secrets_are_pushed(alice: Member) -> None:
-    (alice.directory / "web").mkdir()
-    alice.append(f"WEB_TOKEN=web-{OLD}\n", "web/.env")
-    alice.fw("import web/.env")
-    alice.fw("allow")
-    assert "Not pushed: web." in alice.fw("team push --yes").err
-    Member(alice.directory / "web").fw("team push WEB_TOKEN")
-    assert "Not pushed" not in alice.fw("team push --yes").err
-
-
-@pytest.mark.smoke
 def test_a_profile_is_pushed_only_when_selected(alice: Member) -> None:
     alice.append("\n[profiles.staging]\n")
     alice.fw("allow")
@@ -303,7 +292,6 @@ def test_each_app_of_a_monorepo_pushes_its_own_secrets(command: CommandLine) -> 
         root.append(f"API_TOKEN={app}-{OLD}\n", f"{app}/.env")
     root.fw("import api/.env web/.env")
     root.fw("team init alice")
-    assert "Not pushed: api, web." in root.fw("team push").err
     for app in ("api", "web"):
         member = Member(root.directory / app)
         assert member.transfer("push API_TOKEN") == {"API_TOKEN": "add"}

@@ -5,6 +5,7 @@ pushes every declared secret that you added or changed. A value that a teammate 
 unless you pass its name with `--force`. A personal value, or one that the profile only inherits, needs its name too.
 
 It lists the changes and asks for confirmation. In a script, pass the names, or run `fw allow` once and add `--yes`.
+At a monorepo's root it covers the apps too, but `--yes` alone shares none of their new secrets.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Trust this project's manifest.
 
 A trusted project can run the commands in its manifest, load variables into your shell, read files and secrets outside
-the project, and use your credentials with the servers that it lists. Review the manifest first.
+the project, and use your credentials with the servers that it lists. Review the manifest first. At a monorepo's root,
+this also trusts the manifests of the apps.
 
 Trust applies to the selected profile and the current contents of the manifest files. Run `fw allow` again after they
 change, for example after a `git pull`. Use `fw project deny` to withdraw it.
@@ -10,13 +11,12 @@ If the manifest names a service that holds another repository's secrets, such as
 read and change them, until `fw project deny`. Use `--dry-run` to see whose they are.
 
 With `--shell`, the shell hook (`fw hook`) loads the project's variables when you enter its directory, so every program
-that you start there gets the secrets. This choice is yours alone, and is not written to the manifest. In a monorepo, it
-also trusts the manifests of the apps.
+that you start there gets the secrets. This choice is yours alone, and is not written to the manifest.
 """
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions, ProjectOptions, flag
@@ -25,6 +25,7 @@ from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.errors import FactoryWagerError
 from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,13 +47,16 @@ def run(session: Session, options: Options) -> Result[TrustResult]:
     trust, project = Trust(), current.project(session)
     had_shell = trust.is_shell_allowed(project)
     shell = options.shell or had_shell
-    members = _list_members(session) if shell else []
+    members = _list_members(session)
     changed = shell != had_shell or not all(map(trust.is_allowed, [*members, project]))
     sharing = _share_services(session, project)
     if not options.dry_run:
         for trusted in [*members, project]:
             trust.allow(trusted, shell=shell)
-    notes = [*sharing, _describe_loading(project, members, shell=shell)]
+    notes = [*sharing, _describe_loading(project, shell=shell)]
+    if members:
+        apps = join_first([format_path(member.directory) for member in members])
+        notes.insert(0, f"That includes the manifests in {apps}.")
     return build_trust_result(session, options, allowed=True, changed=changed or bool(sharing), notes=notes)
 
 
@@ -80,24 +84,22 @@ def _share_services(session: Session, project: Project) -> list[str]:
 def _list_members(session: Session) -> list[Project]:
     """The apps of a monorepo, whose variables `run` passes too."""
     members = []
-    for member in current.resolver(session).open_members():
-        members.append(member.project)
-        member.close()
+    for folder in current.project(session).list_member_folders():
+        # A command that needs a broken manifest reports it.
+        with suppress(FactoryWagerError), closing(current.resolver(session).open_directory(folder, None)) as member:
+            members.append(member.project)
     return members
 
 
-def _describe_loading(project: Project, members: Sequence[Project], *, shell: bool) -> str:
+def _describe_loading(project: Project, *, shell: bool) -> str:
     """What a shell loads from now on."""
     from factorywager.project.delivery import list_deliverable
 
     if shell:
-        apps = ", ".join(format_path(member.directory) for member in members)
-        also = f" The manifests in {apps} are allowed too." if apps else ""
         files = [name for name in list_deliverable(project.manifest, "run") if project.manifest.declarations[name].file]
         exception = f" except {', '.join(files)} (passed as files)" if files else ""
         return (
-            f"The shell hook (`fw hook`) will load the project's variables{exception}, "
-            f"until you run `fw project deny`.{also}"
+            f"The shell hook (`fw hook`) will load the project's variables{exception}, until you run `fw project deny`."
         )
     if names := list_deliverable(project.manifest, "shell"):
         return f"The shell hook (`fw hook`) will load {', '.join(names)} in this directory."
