@@ -209,27 +209,50 @@ def _values(document: Document, table: _Table | None, chosen: Sequence[str]) -> 
     if table is None:
         return
 
-    is_keepass = table.columns is not None and set(table.columns.names).issuperset(_KEEPASS_COLUMNS)
+    columns = table.columns
+    is_keepass = columns is not None and set(columns.names).issuperset(_KEEPASS_COLUMNS)
     is_escaped = is_keepass and f'"{_KEEPASS_COLUMNS[1]}"' in document.text  # a spreadsheet drops these quotes
     layout, rows = resolve_layout(document, table.layout._replace(is_escaped=is_escaped), max(table.first - 1, 0))
-    backslash_remarks = (
-        (_UNESCAPED_REMARK,) if layout.is_escaped else (_DOUBLED_BACKSLASH_REMARK,) if is_keepass else ()
-    )
-
     rows = [row for row in rows[table.first :] if not _is_empty(document, row)]
-    cells = _iter_pair_cells(rows, chosen) if table.columns is None else _iter_column_cells(rows, table.columns)
-    is_encoded = table.columns is not None and _is_encoded(document.text, table.columns)
 
-    has_passwords = table.columns is None or bool(table.columns.passwords)
-    parts = (part for cell in cells for part in _split_cell(document, layout, cell, has_passwords=has_passwords))
-    if table.columns is not None and _ROBOFORM_COLUMN in table.columns.headings:
-        parts = (part for _, row in groupby(parts, lambda part: part.row) for part in _read_roboform_row(list(row)))
-
+    backslash_remarks = _list_backslash_remarks(layout, is_keepass=is_keepass)
+    is_encoded = columns is not None and _is_encoded(document.text, columns)
+    parts = _split_rows(document, layout, rows, columns, chosen)
     for count, part in enumerate(parts):
         check_value_limits(part.path, count, document)
-        is_doubled = "\\\\" in document.text[part.field.begin : part.field.end]
-        value = part._replace(remarks=part.remarks + (backslash_remarks if is_doubled else ()))
+        value = part
+        if "\\\\" in document.text[part.field.begin : part.field.end]:
+            value = part._replace(remarks=part.remarks + backslash_remarks)
         yield _unescape_html(value) if is_encoded else value
+
+
+def _list_backslash_remarks(layout: Layout, *, is_keepass: bool) -> tuple[str, ...]:
+    """The remarks on a field that has a doubled backslash."""
+    if layout.is_escaped:
+        return (_UNESCAPED_REMARK,)
+    if is_keepass:
+        return (_DOUBLED_BACKSLASH_REMARK,)
+    return ()
+
+
+def _split_rows(
+    document: Document, layout: Layout, rows: Sequence[Sequence[Cell]], columns: Columns | None, chosen: Sequence[str]
+) -> Iterator[_Value]:
+    """The parts of every cell. Without ``columns``, each row is a name and its value."""
+    if columns is None:
+        for cell in _iter_pair_cells(rows, chosen):
+            yield from _split_cell(document, layout, cell, has_passwords=True)
+        return
+
+    cells = _iter_column_cells(rows, columns)
+    has_passwords = bool(columns.passwords)
+    parts = (part for cell in cells for part in _split_cell(document, layout, cell, has_passwords=has_passwords))
+    if _ROBOFORM_COLUMN not in columns.headings:
+        yield from parts
+        return
+
+    for _, row in groupby(parts, lambda part: part.row):
+        yield from _read_roboform_row(list(row))
 
 
 def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:

@@ -26,12 +26,7 @@ def find_withheld_changes(
 ) -> Flow[dict[str, str]]:
     """Return the reason for each such change, by name. A conflict is not among them, because it needs a name anyway."""
     here, there = sides
-    pending = [change for change in changes if change.will_apply]
-    pushes = [change.name for change in pending if change.action.changes_remote and remote.pushes]
-    pulls = [change.name for change in pending if not change.action.changes_remote and remote.pulls]
-    # Each change that is not named comes with the option that would name it.
-    outgoing = {name: "--here" for name in pushes if name not in consent.here}
-    incoming = {name: "--there" for name in pulls if name not in consent.there}
+    outgoing, incoming = _list_unnamed_changes(changes, remote, consent)
 
     own, other = here, there
     if here.store == STORE:  # the user's own store is the remote
@@ -40,10 +35,28 @@ def find_withheld_changes(
     withheld = yield from find_withheld(manifest, own.operations, refs.values(), to_team=other.store == STORE)
 
     reasons = {}
-    for name, option in outgoing.items():
-        if (why := withheld.get(refs[name])) is not None:
-            reasons[name] = f"{why.reason}; to share this change, use {option} {name}"
-    for name, option in incoming.items():
-        if (why := withheld.get(refs[name])) is not None and why.kind == "unshared":
-            reasons[name] = f"{why.reason}; to take this change, use {option} {name}"
+    for name, ref in refs.items():
+        why = withheld.get(ref)
+        if why is None:
+            continue
+        if name in outgoing:
+            reasons[name] = f"{why.reason}; to share this change, use {outgoing[name]} {name}"
+        elif why.kind == "unshared":
+            reasons[name] = f"{why.reason}; to take this change, use {incoming[name]} {name}"
     return reasons
+
+
+def _list_unnamed_changes(
+    changes: Sequence[EntryChange], remote: SyncRemote, consent: SyncConsent
+) -> tuple[dict[str, str], dict[str, str]]:
+    """The pushes and the pulls that the user has not named, each with the option that would name it."""
+    pushes, pulls = {}, {}
+    for change in changes:
+        if not change.will_apply:
+            continue
+        if change.action.changes_remote:
+            if remote.pushes and change.name not in consent.here:
+                pushes[change.name] = "--here"
+        elif remote.pulls and change.name not in consent.there:
+            pulls[change.name] = "--there"
+    return pushes, pulls

@@ -46,19 +46,24 @@ def describe_incomplete_values(
     expander = DotenvExpander(base, {}, lambda _: None, is_final=True, known=parts | dict.fromkeys(unread, ""))
 
     for name, lacking in lacking_by_name.items():
-        incomplete = expander.read(name) if lacking else None
+        if not lacking:
+            continue
+        incomplete = expander.read(name)
         if not incomplete:
             continue
+
         # A stale variable is built again, but its copy among the arguments is not.
         is_kept = environment.get(name) == incomplete and request.has_caller_value(layout, name)
         is_argument = _is_among(incomplete, request.argv)
-        lost = sorted(lacking - _list_emptied_on_purpose(layout, environment)) if is_kept or is_argument else []
+        if not (is_kept or is_argument):
+            continue
+
+        lost = sorted(lacking - _list_emptied_on_purpose(layout, environment))
         if not lost:
             continue
 
         # A command may have no use for a variable, and a short text may be among its arguments by chance.
-        has_password = "PGPASSWORD" in secrets or "PGPASSWORD" in environment  # libpq takes it for an empty one
-        if is_argument and re.search(_EMPTY_PASSWORD, incomplete) and not has_password and request.is_for_run:
+        if is_argument and request.is_for_run and _lacks_password(incomplete, {*secrets, *environment}):
             raise ConflictError(f"the command's argument has {name} without {join_first(lost)}", hint=_ADVICE)
         yield state_fact(name, f"built without {join_first(lost)}; {_ADVICE}")
 
@@ -66,6 +71,13 @@ def describe_incomplete_values(
 def _is_moved(layout: DotenvLayout, name: str) -> bool:
     line = layout.find_line(name)
     return line is not None and line.refers_to_store
+
+
+def _lacks_password(url: str, variables: Collection[str]) -> bool:
+    """Whether a URL has an empty password, which none of these variables replaces."""
+    if "PGPASSWORD" in variables:  # libpq takes it for an empty one
+        return False
+    return re.search(_EMPTY_PASSWORD, url) is not None
 
 
 def _is_among(value: str, argv: Sequence[str]) -> bool:

@@ -38,18 +38,29 @@ def suggest_profile(path: str, known: Collection[str]) -> str | None:
     words = _DEPLOYMENTS | _OWN_COMPUTER if has_parts else _DEPLOYMENTS
     profile_words = words.intersection(parts) or _select_deployment_folders(folders)
     named = {_respell(word, known) for word in profile_words}
+    # .env.qa.db goes with a known profile qa, unless it names another one too.
     if has_parts and parts[0] in known and named <= {parts[0]}:
         return parts[0]
-    # .env.dev.db goes with .env.dev. Without that, the default profile is development.
-    if named and named <= _DEVELOPMENT:
-        return None
     if named:
-        return named.pop() if len(named) == 1 else UNCLEAR
+        return _choose_profile(named)
 
     # prod-db.env may be production's, and non-prod.env anything else's.
     if mentions_deployment(name):
         return UNCLEAR
-    return UNCLEAR if has_parts and "local" not in parts else None
+    # .env.local.db is personal, whereas .env.blue.db may belong to a profile of any name.
+    if has_parts and "local" not in parts:
+        return UNCLEAR
+    return None
+
+
+def _choose_profile(named: set[str]) -> str | None:
+    """The profile of a file whose path names these."""
+    # .env.dev.db goes with .env.dev. Without that, the default profile is development.
+    if named <= _DEVELOPMENT:
+        return None
+    if len(named) > 1:
+        return UNCLEAR
+    return named.pop()
 
 
 def suggest_deployment(path: str, known: Collection[str]) -> str | None:
