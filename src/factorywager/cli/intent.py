@@ -98,11 +98,6 @@ class Intent(NamedTuple):
     undeclares: bool = False
     prefers_shared_service: bool = False
 
-    @property
-    def is_restore(self) -> bool:
-        """Whether the values come from a backup."""
-        return self.cause == "restore"
-
     def runs(self, check: Check) -> bool:
         """Whether this check follows the command's changes."""
         return check in _CHECKS[self.cause]

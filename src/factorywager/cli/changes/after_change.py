@@ -78,7 +78,7 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
             check_written(session, project, variables, is_named=session.intent.names_secrets)
             _warn_of_apps(session, written)
             _warn_of_app_lines(session, project, variables)
-            if session.intent.is_restore:
+            if session.intent.runs("undeclared"):
                 _warn_of_undeclared(session, project, set(written) - set(variables.values()))
         if deleted:
             from .deleted_values import check_deleted, unlink_undeclared

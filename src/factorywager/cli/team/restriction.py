@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.cli.project import current
 from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError, NotFoundError
+from factorywager.formats.structured.toml_editing import UneditableTomlError
 from factorywager.model import Ref, __version__
 from factorywager.model.paths import format_path, identify_path
 from factorywager.model.plurals import join_first
 from factorywager.project.location import MANIFEST_NAME, PYPROJECT, is_within
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE, Manifest
 from factorywager.project.manifest.problem import suggest_similar
-from factorywager.project.manifest.writing import UneditableManifestError, set_keys
+from factorywager.project.manifest.writing import set_keys
 from factorywager.project.manifest_file import ManifestChange, ManifestFile, find_manifest_in
 from factorywager.project.project import Project, load_project, parse_version
 from factorywager.project.team.entries import list_team_refs
@@ -167,6 +168,6 @@ def _plan_requirement(file: ManifestFile) -> ManifestChange | None:
         return None
     try:
         return file.plan_change(set_keys(file.text, table, {"requires": f">={REQUIRED_VERSION}"}))
-    except UneditableManifestError as error:
+    except UneditableTomlError as error:
         hint = f'add `requires = ">={REQUIRED_VERSION}"` under [project], then try again'
         raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None

@@ -7,7 +7,6 @@ allows, and has no limit on nesting or aliases.
 from __future__ import annotations
 
 import re
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -35,11 +34,6 @@ class YamlText(str):
     __slots__ = ("at", "end")
     at: int
     end: int
-
-
-def decode_yaml(raw: bytes) -> str:
-    """The text of a YAML file: UTF-8, or UTF-16 with a byte-order mark, as Windows PowerShell writes it."""
-    return raw.decode("utf-16" if raw.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else "utf-8-sig", "replace")
 
 
 def read_documents(text: str, file: str) -> list[Any]:

@@ -7,8 +7,7 @@ import os
 from typing import Any, Final
 
 from factorywager.formats.structured.json_text import blank_comments
-from factorywager.formats.structured.yaml_tree import decode_yaml
-from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.reading import decode_file_text, read_regular_file
 
 _MAX_BYTES: Final = 1 << 20  # no file written by hand is larger
 
@@ -45,7 +44,7 @@ class ProjectFolder:
             raw = read_regular_file(os.path.join(self.path, name), _MAX_BYTES + 1)
         except (OSError, ValueError):  # ValueError: a null character in its name
             return ""
-        return "" if len(raw) > _MAX_BYTES else decode_yaml(raw)
+        return "" if len(raw) > _MAX_BYTES else decode_file_text(raw)
 
     def read_json(self, name: str) -> dict[str, Any]:
         """A file's JSON object, which may have comments; empty if it has none."""

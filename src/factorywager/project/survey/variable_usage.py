@@ -10,7 +10,6 @@ from typing import Final, NamedTuple
 
 from factorywager.errors import CorruptError, FactoryWagerError
 from factorywager.flow.progress import OnProgress, Progress, ignore_progress
-from factorywager.formats.structured.yaml_tree import decode_yaml
 from factorywager.model.paths import identify_path, make_relative_path
 from factorywager.model.settings import PREFIX
 from factorywager.project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
@@ -18,7 +17,7 @@ from factorywager.project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PY
 from factorywager.project.manifest.compiled import Manifest
 from factorywager.project.manifest.composing import list_inputs
 from factorywager.system.files.descriptor import is_link
-from factorywager.system.files.reading import convert_to_utf8, read_regular_file
+from factorywager.system.files.reading import convert_to_utf8, decode_file_text, read_regular_file
 
 from .env_reads import compose
 from .env_reads.env_read import EnvRead, is_ambient_variable
@@ -118,7 +117,7 @@ def find_env_reads(
 def _list_included(path: str) -> Iterator[str]:
     """The files that a compose file names, except those whose own name shows that they are compose files."""
     with suppress(OSError, CorruptError):  # `find_reads_in_file` reports invalid YAML
-        for included in compose.list_included_files(decode_yaml(read_regular_file(path, _MAX_BYTES)), path):
+        for included in compose.list_included_files(decode_file_text(read_regular_file(path, _MAX_BYTES)), path):
             other = os.path.normpath(os.path.join(os.path.dirname(path), included))
             if os.path.isfile(other) and not is_compose(os.path.basename(other)):
                 yield other
@@ -142,7 +141,7 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
     if is_included or is_compose(name):
         if len(raw) > _MAX_BYTES:
             raise CorruptError(f"{name} is larger than {_MAX_BYTES:,} bytes")
-        yield from compose.find_reads(decode_yaml(raw), name)
+        yield from compose.find_reads(decode_file_text(raw), name)
         return
 
     if len(raw) > _MAX_BYTES:

@@ -9,9 +9,10 @@ from typing import Any, Final
 
 from factorywager.errors import CorruptError
 from factorywager.formats.compose import expand_defaults, list_definitions, list_values
-from factorywager.formats.structured.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
+from factorywager.formats.structured.yaml_tree import blank_yaml_comments, read_documents
 from factorywager.model.paths import make_relative_path
 from factorywager.project.survey.files import Survey, is_template, join_paths
+from factorywager.system.files.reading import decode_file_text
 
 from .paths import parse_dotenv_path
 from .uses import Caveat, LoaderUse
@@ -33,7 +34,7 @@ def read_compose_text(survey: Survey, path: str, sign: bytes = b"env_file") -> s
         return ""
     raw = survey.read_bytes(path)
     is_compose = _COMPOSE.fullmatch(name) or (b"services:" in raw and re.search(sign, raw))
-    return decode_yaml(raw) if is_compose else ""
+    return decode_file_text(raw) if is_compose else ""
 
 
 def find_compose_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
