@@ -197,7 +197,7 @@ def test_init_reports_non_secret_settings_that_teammates_will_be_asked_for(comma
         "with 3 variables. Teammates will be asked for PORT, LEVEL unless you add a `default` under [secrets.PORT].\n"
     )
     assert said in command.fw("init --dry-run").err
-    assert said in command.fw("migrate --replace --declare").err
+    assert said in command.fw("migrate --declare").err
     file = command.directory / "factorywager.toml"
     file.write_text(re.sub(r"(\[secrets\.(?:PORT|LEVEL)\]\n)", r'\1default = "80"\n', file.read_text()))
     (command.directory / ".env").unlink()  # as after a clone
@@ -231,7 +231,7 @@ def test_a_value_that_op_dotenvx_or_sops_supplies_is_declared_optional(command: 
     """`op run --env-file .env`, `dotenvx run` and `sops exec-env` give it to the program."""
     sops = "sops_version=3.9.0\nsops_mac=ENC[AES256_GCM,data:a,iv:b,tag:c,type:str]\n"
     (command.directory / ".env").write_text(f"API_TOKEN=op://Dev/shop/token\nSTRIPE_KEY=encrypted:BE9Y7LKA\n{sops}")
-    command.fw("migrate --replace --declare")
+    command.fw("migrate --declare")
     assert _written(command.directory)["secrets"] == {name: {"required": False} for name in ("API_TOKEN", "STRIPE_KEY")}
     command.fw("run -- true")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
@@ -244,7 +244,8 @@ def test_a_value_that_op_dotenvx_or_sops_supplies_is_declared_optional(command: 
 def test_run_in_a_worktree_suggests_copying_the_main_worktree_s_dotenv(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-token-1234567\nPORT=80\n")
     (command.directory / ".gitignore").write_text(".env\n/other\n")
-    command.fw("migrate --replace --declare")
+    command.fw("migrate --declare")
+    command.fw("migrate --replace")
     for line in ("init -q", "add .", "commit -qm a", "worktree add -q other"):
         command.git(line)
     done = command.shell("cd other && factorywager run -- true", status=3)
@@ -261,10 +262,10 @@ def test_symfony_s_default_values_are_not_treated_as_secrets(command: CommandLin
     (command.directory / ".env.local").write_text("DATABASE_URL=postgresql://app:made-up-1@127.0.0.1/app\n")
     assert (
         "To move the secrets in .env.local, run `fw import .env.local`."
-        in command.fw("migrate --replace --declare").err
+        in command.fw("migrate --declare").err
     )
     assert "`fw import .env.local` to move" in command.fw("run -- true", status=3).err
-    command.fw("migrate --replace --declare .env.local")
+    command.fw("migrate --declare .env.local")
     done = command.fw("run -- printenv DATABASE_URL MAILER_DSN")
     assert (done.out, done.err) == (b"postgresql://app:made-up-1@127.0.0.1/app\nnull://null\n", "")
 
@@ -273,12 +274,12 @@ def test_migrate_suggests_importing_env_local_if_dotenv_has_only_settings(comman
     """Next.js has settings in `.env`, which is committed, and secrets in `.env.local`."""
     (command.directory / ".env").write_text("PORT=80\n")
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-token-1234567\n")
-    assert command.fw("migrate --replace --declare").err.endswith(
+    assert command.fw("migrate --declare").err.endswith(
         "To move the secrets in .env.local, run `fw import .env.local`.\n"
     )
     missing = command.fw("run -- true", status=3).err
     assert "`fw import .env.local` to move" in missing
-    command.fw("migrate --replace --declare .env.local")
+    command.fw("migrate --declare .env.local")
     assert command.fw("run -- printenv API_TOKEN PORT").out == b"made-up-token-1234567\n80\n"
 
 
@@ -510,7 +511,7 @@ def test_infer_type_proposes_a_type_that_accepts_the_value(name: str, text: str,
         parse_type(proposed).convert(text)
 
 
-@pytest.mark.parametrize("treatment", ["--replace", "--keep"])
+@pytest.mark.parametrize("treatment", ["--blank", "--keep"])
 def test_migrate_declares_what_it_moves(command: CommandLine, treatment: str) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nDATABASE_PASSWORD=made-up\nLEVEL=info\n")
     done = command.fw("migrate --declare", treatment, "--dry-run")

@@ -220,13 +220,13 @@ def test_an_unmovable_value_that_contains_a_secret_is_reported(command: CommandL
 @pytest.mark.external
 def test_migrate_warns_that_secrets_of_a_committed_file_remain_in_git_history(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
-    assert "still in the git history" not in command.fw("migrate --replace --declare").err
+    assert "still in the git history" not in command.fw("migrate --replace").err
     command.fw("import --undo")
     for line in ("init -q", "add -f .env", "commit -qm a"):
         command.git(line)
     assert (
         "still in the git history of .env. Run `fw scan` to see which ones to rotate"
-        in command.fw("migrate --replace --declare").err
+        in command.fw("migrate --replace").err
     )
 
 

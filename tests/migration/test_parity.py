@@ -47,7 +47,7 @@ def test_a_variable_only_in_code_or_another_profile_is_not_required(command: Com
     }
     for name, text in files.items():
         (command.directory / name).write_text(text)
-    done = command.fw("migrate --replace --declare")
+    done = command.fw("migrate --declare")
     assert "To move the secrets in .env.production, run" in done.err
     shown = command.fw("run -- sh -c", "echo $API_KEY ${PORT-none}")
     assert shown.out == b"kjhsdf87sdfkjh234 none\n", shown.err  # .env.local decides on PORT in programs that read it
@@ -62,7 +62,7 @@ def test_import_stores_env_production_in_the_production_profile_in_either_order(
     (command.directory / ".env").write_text(_KEY)
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
-    refused = command.fw("migrate --replace --declare", *files, status=2)
+    refused = command.fw("migrate --declare", *files, status=2)
     assert "run `fw import .env.production`" in refused.err
     for file in files:
         command.fw("import", file)
@@ -76,7 +76,7 @@ def test_import_stores_env_production_in_the_production_profile_in_either_order(
 def test_migrate_rejects_the_file_of_an_undeclared_profile(command: CommandLine) -> None:
     (command.directory / ".env.production").write_text("API_KEY=made-up-production-1\n")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
-    refused = command.fw("migrate --replace --declare .env.production", status=2)
+    refused = command.fw("migrate --declare .env.production", status=2)
     assert "[profiles.NEW]" in refused.err
 
 
@@ -106,7 +106,8 @@ def test_init_requires_a_deployments_secret_only_in_its_profile(command: Command
 def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> None:
     env = command.directory / ".env"
     env.write_text(f"{_KEY}PORT=3000\n")
-    command.fw("migrate --replace --declare")
+    command.fw("init")
+    command.fw("migrate --replace")
     assert command.fw("run -- true").err == ""
     assert command.fw("run -- true", env={"PORT": "5000"}).err == ""  # the user has chosen it
     with env.open("a") as file:
@@ -116,10 +117,10 @@ def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> Non
     assert ".env has different values for API_KEY, which the command will not get; run `fw import" in done.err
     assert "made-up" not in done.err
     assert command.fw("run -- true").err == ""  # a script is told once
-    refused = command.fw("migrate --replace --declare", status=12)
+    refused = command.fw("migrate --replace", status=12)
     assert "--force" in refused.err
     assert "--service" not in refused.err
-    command.fw("migrate --replace --declare --force")
+    command.fw("migrate --replace --force")
     assert command.fw("run -- printenv API_KEY").out == b"made-up-and-later\n"
 
 
@@ -128,10 +129,10 @@ def test_fw_run_passes_the_values_that_migrate_left_in_the_dotenv_file(command: 
     (command.directory / ".env").write_text(
         f"{_KEY}B_TOKEN=made-up-b\nC_URL=redis://:${{C_PASSWORD:-made-up-c}}@localhost\n"
     )
-    done = command.fw("migrate --replace --declare --except B_TOKEN", status=20)
+    done = command.fw("migrate --declare --except B_TOKEN", status=20)
     assert "Skipped C_URL: " in done.err
     assert "Teammates will be asked" not in done.err  # they have to type every secret
     line = 'echo "$API_KEY $B_TOKEN $C_URL"'
     assert command.fw("run -- sh -c", line).out == b"kjhsdf87sdfkjh234 made-up-b redis://:made-up-c@localhost\n"
-    command.fw("migrate --replace --declare --only B_TOKEN")
+    command.fw("migrate --declare --only B_TOKEN")
     assert command.fw("run -- printenv B_TOKEN").out == b"made-up-b\n"

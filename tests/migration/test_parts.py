@@ -29,7 +29,7 @@ def _delivered(command: CommandLine, part: str) -> str:
 
 @pytest.mark.long
 @pytest.mark.parametrize("order", [_PARTS, _PARTS[::-1]], ids=" ".join)
-@pytest.mark.parametrize("lines", [["migrate --replace --declare"], ["init", "migrate --replace"]], ids=" ".join)
+@pytest.mark.parametrize("lines", [["migrate --declare"], ["init", "migrate --replace"]], ids=" ".join)
 def test_each_subproject_gets_its_own_values_in_any_migration_order(
     order: tuple[str, ...], lines: list[str], repository: CommandLine
 ) -> None:
@@ -54,17 +54,18 @@ def test_fw_run_in_a_subproject_fails_rather_than_use_the_parent_projects_secret
 
 
 def test_fw_run_warns_of_differing_dotenv_values_in_a_subproject_that_was_not_imported(repository: CommandLine) -> None:
-    repository.fw("migrate --replace --declare")
+    repository.fw("init")
+    repository.fw("migrate --replace")
     assert "warning: .env has different values for DATABASE_URL, PORT" in _delivered(repository, "web")
 
 
 def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> None:
     (repository.directory / "web/package.json").write_text('{"scripts": {"start": "node server.js"}}')
-    done = repository.fw("migrate --replace --declare web/.env")
-    assert "Wrote web/factorywager.toml" in done.err
+    assert "Wrote web/factorywager.toml" in repository.fw("migrate --declare web/.env").err
+    done = repository.fw("migrate --replace web/.env")
     assert "Start your app in web with `fw run -- npm start`" in done.err
-    repository.fw("migrate --replace --declare")
-    refused = repository.fw("migrate --replace --declare api/.env", status=12)
+    repository.fw("migrate --declare")
+    refused = repository.fw("migrate --declare api/.env", status=12)
     assert "run the command in api to store its secrets separately" in refused.err
     assert [_delivered(repository, part)[22:25] for part in (".", "web")] == ["-.@", "-we"]
 

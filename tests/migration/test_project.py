@@ -44,7 +44,7 @@ def test_init_and_migrate_produce_the_same_manifest_in_either_order(shop: Comman
     env = shop.directory / ".env"
     made = []
     _occupy("database-url")
-    for lines in (["init", "migrate --replace"], ["migrate --replace", "init"], ["migrate --replace --declare"]):
+    for lines in (["init", "migrate --replace"], ["migrate --replace", "init"], ["migrate --declare"]):
         for line in lines:
             shop.fw(line)
         made.append(_file(shop))
@@ -57,12 +57,13 @@ def test_init_and_migrate_produce_the_same_manifest_in_either_order(shop: Comman
 
 
 @pytest.mark.parametrize("form", ["plain", "crlf", "bom"])
-def test_migrate_with_declare_flag_turns_each_secrets_dotenv_line_into_a_comment(form: str, shop: CommandLine) -> None:
+def test_replace_turns_each_declared_secrets_dotenv_line_into_a_comment(form: str, shop: CommandLine) -> None:
     env = shop.directory / ".env"
     text = _ENV.removeprefix("# of the shop\n").encode()
     raw = {"plain": text, "crlf": text.replace(b"\n", b"\r\n"), "bom": b"\xef\xbb\xbf" + text}[form]
     env.write_bytes(raw)
-    shop.fw("migrate --replace --declare")
+    shop.fw("init")
+    shop.fw("migrate --replace")
     service = f"local.{shop.directory.name}"
     assert env.read_text("utf-8-sig").splitlines() == [
         f"# export DATABASE_URL=fw://{service}/database-url  # main",
@@ -93,11 +94,11 @@ def test_import_does_not_activate_earlier_duplicate_lines(end: str, shop: Comman
 
 def test_undo_restores_the_manifest_unless_it_was_edited(shop: CommandLine) -> None:
     file = shop.directory / "factorywager.toml"
-    shop.fw("migrate --replace --declare")
+    shop.fw("migrate --declare")
     with (shop.directory / ".env").open("a") as env:
         env.write(f"GITHUB_TOKEN={_TOKEN}\n")
     before = _file(shop)
-    shop.fw("migrate --replace --declare")
+    shop.fw("migrate --declare")
     assert "[secrets.GITHUB_TOKEN]" in _file(shop)
     assert b"factorywager.toml  restored" in shop.fw("migrate --undo").out
     assert _file(shop) == before

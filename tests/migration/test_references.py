@@ -68,12 +68,12 @@ def test_a_handwritten_commented_reference_is_ignored(command: CommandLine) -> N
 def test_declare_writes_a_manifest_for_a_file_with_only_settings(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PORT=3000\n")
     assert "`fw import`" in command.fw("run -- true").err
-    done = command.fw("migrate --replace --declare")
+    done = command.fw("migrate --declare")
     assert "Wrote factorywager.toml with 1 variable" in done.err
     assert command.fw("run -- printenv PORT").out == b"3000\n"
     (command.directory / "factorywager.toml").unlink()
     (command.directory / ".env").write_text("")
-    command.fw("migrate --replace --declare")
+    command.fw("migrate --declare")
     assert not (command.directory / "factorywager.toml").exists()
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from factorywager.errors import ArgumentValueError, ConflictError
 from factorywager.flow import Flow
@@ -23,7 +23,7 @@ from . import plan as plans
 from . import resuming, transaction
 from .leftover_drafts import clean_up_drafts, list_remaining_drafts
 from .plan import MigrationPlan, PrecomputedEdit
-from .runs import ANY_MIGRATION, MigrationSelector, list_known_paths
+from .runs import ANY_MIGRATION, NOTHING_TO_UNDO, MigrationSelector, list_known_paths
 from .selection import ChosenValue
 from .transaction import MigrationContext, MigrationProgress
 from .undo import dry_run_undo, undo
@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from .leaving.originals import ImportedFile
 
 OnPlan: TypeAlias = Callable[[MigrationPlan], None]
-
-_NOTHING_TO_UNDO: Final = "no migration to undo"
 
 
 class MigrationJob(NamedTuple):
@@ -161,7 +159,7 @@ class Migrator:
         journals = selector.update_moved_paths(
             [candidate for candidate in (yield from self.list_journals()) if candidate.identity not in state.undone]
         )
-        journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
+        journal = selector.require(journals, NOTHING_TO_UNDO)[-1]
         return journal, (yield from self._dry_run_undo(journal, journals, state, force=force))
 
     def read_imported_files(self, journal: Journal[FileRecord]) -> Flow[list[ImportedFile]]:
@@ -300,7 +298,7 @@ class Migrator:
             ConflictError: see `undo.undo`.
         """
         journals = selector.update_moved_paths((yield from self.acquire_lock()))
-        journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
+        journal = selector.require(journals, NOTHING_TO_UNDO)[-1]
         assert self._writer is not None  # it has a journal
         context = self._make_context(progress, MigrationProgress())
         return journal, (
@@ -312,7 +310,7 @@ class Migrator:
         from .leaving.cleanup import clean_up
 
         journals = selector.update_moved_paths((yield from self.acquire_lock()))
-        journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
+        journal = selector.require(journals, NOTHING_TO_UNDO)[-1]
         assert self._writer is not None  # it has a journal
         context = self._make_context(progress, MigrationProgress())
         return (yield from clean_up(context, self._writer, journal, journals, cleanup))

@@ -13,6 +13,8 @@ from factorywager.project.migrated.file_records import FileRecord
 from factorywager.project.migrated.journals import apply_move
 from factorywager.records.journal import Journal
 
+NOTHING_TO_UNDO = "no migration to undo"
+
 _MIN_ID_LENGTH = 4  # characters that may abbreviate an id
 
 
@@ -120,6 +122,15 @@ class MigrationSelector(NamedTuple):
                 f"ambiguous ID: {run} matches {len(matching)} migrations", hint="use more characters of the ID"
             )
         return matching[0]
+
+
+def select_latest_batch(journals: Sequence[Journal[FileRecord]]) -> list[Journal[FileRecord]]:
+    """The migrations of the last command, the latest first. An import makes one for each app and profile."""
+    latest = journals[-1]
+    batch = latest.items[0].batch
+    if not batch:
+        return [latest]
+    return [journal for journal in reversed(journals) if journal.items[0].batch == batch]
 
 
 def list_known_paths(journal: Journal[FileRecord]) -> set[str]:

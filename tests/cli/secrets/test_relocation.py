@@ -169,7 +169,8 @@ def test_rename_killed_at_any_line_keeps_the_value_and_can_be_rerun(
 
 def test_rename_reports_references_to_the_old_name(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\n")
-    command.fw("migrate --replace --declare")
+    command.fw("init")
+    command.fw("migrate --replace")
     done = command.fw("rename api-token other")
     (service,) = {each["service"] for each in command.fw("list --all --json").json()}
     assert f"refers to {service}/api-token; change the reference to fw://{service}/other" in done.err

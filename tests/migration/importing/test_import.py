@@ -149,7 +149,8 @@ def test_import_overwrites_a_different_stored_value_only_with_force_flag(command
 
 def test_secrets_declared_by_migrate_still_override_shell_variables_after_an_import(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\nPORT=3000\n"})
-    command.fw("migrate --replace --declare")
+    command.fw("init")
+    command.fw("migrate --replace")
     import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
     got = run_env(command, env={"API_KEY": "mine", "MAIL_TOKEN": "mine"})
     assert got == {"API_KEY": SECRET, "PORT": "3000", "MAIL_TOKEN": "mine"}

@@ -17,7 +17,7 @@ from factorywager.migration.commands.runs import ask_for_migration
 from factorywager.migration.migrations import Migrator
 from factorywager.migration.moves import find_relocated_migrations, select_project_journals
 from factorywager.migration.placeholder_values import PlaceholderValues
-from factorywager.migration.runs import MigrationSelector, belongs_to_folder, list_known_paths
+from factorywager.migration.runs import MigrationSelector, belongs_to_folder, list_known_paths, select_latest_batch
 from factorywager.migration.undo_entries import DryRunState
 from factorywager.migration.undo_files import LoaderFinder, filter_by_service, read_files
 from factorywager.migration.write_back import FileWithPlaceholders, find_outdated_lines
@@ -168,16 +168,9 @@ def _choose_journals(
     else:
         candidates = _select_nearest_journals(journals, own_journals, start)
 
-    latest_first = list(reversed(candidates))
-    if options.all or not latest_first:
-        return latest_first
-
-    # One import can make several migrations, as for the apps of a monorepo. Such a batch is undone as a whole.
-    latest = latest_first[0]
-    batch = latest.items[0].batch
-    if not batch:
-        return [latest]
-    return [journal for journal in latest_first if journal.items[0].batch == batch]
+    if options.all or not candidates:
+        return list(reversed(candidates))
+    return select_latest_batch(candidates)
 
 
 def _select_nearest_journals(
