@@ -170,3 +170,9 @@ def test_library_errors_become_exit_codes_in_click_and_typer(isolated_secrets: I
     assert (done.exit_code, done.output) == (5, "error: no entry can be read\nhint: unlock it\n")
     done = CliRunner().invoke(click.command()(click.option("--name")(fail)), ["--name", "no entry"])
     assert done.exit_code == 5
+
+
+def test_a_hint_names_the_setting_and_not_an_option_of_fw(capfd: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit), exits():
+        raise LockedError("the keyring is locked", hint="use the vault (FACTORYWAGER_STORE=vault)")
+    assert "hint: use the vault (FACTORYWAGER_STORE=vault)" in capfd.readouterr().err

@@ -113,12 +113,16 @@ def make_write_error(error: OSError) -> StoreError:
 class Output:
     """The output of a command.
 
+    Args:
+        has_options: whether the program is `fw`. The hints of any other name settings, and not the options of `fw`.
+
     Attributes:
         quiet: print no notes and no warnings.
         as_json: the data is one JSON document, printed at the end.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, has_options: bool = True) -> None:
+        self._reword: Callable[[str], str] = rewrite_as_options if has_options else str
         self.quiet = False
         self.as_json = False
         self._warned: set[str] = set()
@@ -185,7 +189,7 @@ class Output:
         if not self.quiet and text not in self._warned:
             self._warned.add(text)
             self.progress(None)
-            write_stderr(_format_labeled("warning:", YELLOW, escape_text(adapt_program_name(rewrite_as_options(text)))))
+            write_stderr(_format_labeled("warning:", YELLOW, escape_text(adapt_program_name(self._reword(text)))))
 
     @contextmanager
     def showing_warnings(
@@ -242,7 +246,7 @@ class Output:
         first, *rest = map(escape_text, adapt_program_name(text).split("\n  "))
         write_stderr("\n".join([_format_labeled("error:", RED, first), *(fit_line(f"  {line}", 4) for line in rest)]))
         if hint is not None:
-            write_stderr(_format_labeled("hint:", CYAN, escape_text(adapt_program_name(rewrite_as_options(hint)))))
+            write_stderr(_format_labeled("hint:", CYAN, escape_text(adapt_program_name(self._reword(hint)))))
 
 
 def describe_error(error: FactoryWagerError) -> str:

@@ -37,7 +37,7 @@ def exits() -> Iterator[None]:
     except FactoryWagerError as error:
         from factorywager.cli.output import Output
 
-        Output().error(error)
+        Output(has_options=False).error(error)
         raise SystemExit(error.exit_status) from None
 
 
@@ -143,7 +143,7 @@ class Account:
                 return vault
 
         with exits():
-            output = Output()
+            output = Output(has_options=False)
             options = CommonOptions(service=self._ref.service, store=None, json=False, no_input=False, quiet=False)
             session = CustomersSession(command, options, output)
             try:
@@ -181,7 +181,7 @@ def _install_excepthook() -> None:
         if line is None or is_debugging():
             before(kind, error, traceback)
         elif line:
-            Output().write_error_text(line, None)
+            Output(has_options=False).write_error_text(line, None)
 
     sys.excepthook = show
 
