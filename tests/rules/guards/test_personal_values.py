@@ -124,6 +124,14 @@ def test_the_overridden_line_warning_does_not_raise_under_w_error(team):
     assert "used to override" in done.stderr, done.stderr
 
 
+def test_a_setting_that_is_made_a_secret_again_is_required_and_shared_as_usual(team):
+    with (team.directory / ".env").open("a") as file:
+        file.write(f"MAIL_TOKEN={OTHER}\n")
+    team.carol.fw("import --except MAIL_TOKEN")
+    assert "now requires MAIL_TOKEN" in team.carol.answer("import --only MAIL_TOKEN").unwrapped
+    assert "personal" not in team.carol.answer("team push", "y").unwrapped
+
+
 @pytest.mark.parametrize("way", ["set", "import"])
 def test_a_new_personal_secret_is_not_required_of_other_members(team, way):
     if way == "set":
