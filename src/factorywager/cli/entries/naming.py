@@ -278,7 +278,10 @@ def select_writable_service(session: Session, service: str) -> str:
 
 def _map_to_selected_profile(session: Session, name: str, existing: Ref) -> Ref:
     """Map an inherited profile's entry to the selected profile's, if that is also a candidate of the typed name."""
-    selected = Ref(select_writable_service(session, existing.service), existing.name)
+    service = select_writable_service(session, existing.service)
+    if declaration := find_named_declaration(session, name):  # an app's own variable may still have the root's value
+        service = current.project(session).manifest.select_service_of(declaration.variable, existing.service)
+    selected = Ref(service, existing.name)
     if selected != existing and selected in list_candidates(session, name):
         return selected
     return existing
@@ -444,8 +447,7 @@ def list_apps_declaring(session: Session, variable: str) -> list[Project]:
     for service, app in session.get_cached(_map_services_to_projects).items():
         is_below = app.directory.startswith(directory_prefix)
         if is_below and variable in app.manifest.declarations and service == app.manifest.service:
-            declaring_service = app.manifest.services_of(variable)[-1]
-            if service == declaring_service and service != manifest.service:
+            if app.manifest.is_home_of(variable) and service != manifest.service:
                 apps.append(app)
     return apps
 

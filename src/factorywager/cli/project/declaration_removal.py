@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from factorywager.errors import ConflictError
 from factorywager.model.paths import format_path
+from factorywager.project.location import is_within
 
 from . import current
 
@@ -63,7 +64,7 @@ def require_only_in(session: Session, variable: str, profiles: Sequence[str]) ->
     """
     from factorywager.project.permission_keeping import keep_permission
 
-    file = _find_declaring_file(_read_manifests(session), variable, hint="")
+    file = _find_declaring_file(_read_manifests(session, variable), variable, hint="")
     with keep_permission(variable, session.settings.profiles):
         file.plan_keys(variable, {"required": list(profiles) or False}).write(dry_run=session.dry_run)
     stays = f"{variable} {'would stay' if session.dry_run else 'stays'} declared"
@@ -83,7 +84,7 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
     """
     from factorywager.project.manifest.writing import UneditableManifestError, remove_declaration
 
-    files = _read_manifests(session)
+    files = _read_manifests(session, variable)
     file = _find_declaring_file(files, variable, hint=hint)
     try:
         text = remove_declaration(file.text, variable, file.parent_tables)
@@ -99,17 +100,30 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
     return DeclarationRemoval(variable, file.plan_change(text), layout, keys)
 
 
-def _read_manifests(session: Session) -> list[ManifestFile]:
+def _read_manifests(session: Session, variable: str) -> list[ManifestFile]:
+    """Return the project's manifests, but not those above an app that has its own variable of the same name."""
     from factorywager.project.manifest_file import read_manifest_file
 
     project = current.project(session)
     project.require_checked_out()
-    return [read_manifest_file(path) for path in project.existing_paths if path.endswith(".toml")]
+    files = [read_manifest_file(path) for path in project.existing_paths if path.endswith(".toml")]
+    own_files = [file for file in files if is_within(file.path, project.directory)]
+    others = [file for file in files if file not in own_files]
+    is_split = any(_declares(file, variable) for file in others) and any(
+        _declares(file, variable) for file in own_files
+    )
+    if is_split and project.directory != project.root and project.manifest.is_home_of(variable):
+        return own_files
+    return files
+
+
+def _declares(file: ManifestFile, variable: str) -> bool:
+    return variable in _read_table(file.text, file.parent_tables).get("secrets", {})
 
 
 def _find_declaring_file(files: Sequence[ManifestFile], variable: str, *, hint: str) -> ManifestFile:
     for file in files:
-        if variable in _read_table(file.text, file.parent_tables).get("secrets", {}):
+        if _declares(file, variable):
             return file
     raise ConflictError(f"cannot find the declaration of {variable}", hint=hint)
 

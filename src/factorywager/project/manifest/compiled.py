@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
-from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from factorywager.model.named_tuple import NamedTuple
@@ -251,24 +250,65 @@ class Manifest:
         return self._add_profiles(self.document["services"])
 
     def services_of(self, variable: str) -> Sequence[str]:
-        """Return the services that may hold a declaration's entry, from this project's up to the declaring project's.
+        """Return the services that may hold a declaration's entry, strongest first.
 
-        A subproject inherits the repository's entries, but not those of other subprojects.
+        Its *home* is the project that declares it. An app inherits the root's entries, but not those of other apps.
         """
-        return self._services_by_home[self.document["homes"].get(variable, 1) - 1].copy()
+        services = self.document["services"]
+        if len(services) == 1:
+            return self._services_by_home[0].copy()
+
+        home = self._find_home(variable)
+        # An entry that an app has from the time when it declared the variable must not hide the root's.
+        if self.members and len(self.declared_at(variable)) == 1:
+            return self._order_by_profile(services[home:])
+        if not self.document["secrets"].get(variable, {}).get("own"):
+            return self._services_by_home[home].copy()
+
+        # The app's development value must not replace the root's value for production.
+        ordered = self._order_by_profile(services[::-1])
+        if any(variable in table.variables for table in self.dotenvs):
+            return ordered
+        # `project init` writes `own` for an app that has a different value, which a teammate must still be asked for.
+        return [service for service in ordered if service not in services[:home]]
+
+    def is_home_of(self, variable: str) -> bool:
+        """Whether this project has a variable's entries itself, and does not share those of a project above."""
+        return self._find_home(variable) == len(self.document["services"]) - 1
+
+    def is_above_home(self, variable: str, service: str) -> bool:
+        """Whether a service is that of a project above the one that has declared a variable as its own."""
+        return service in self._add_profiles(self.document["services"][: self._find_home(variable)])
 
     def map_service_profiles(self, variable: str) -> dict[str, str]:
         """Return the profile of each service of `services_of`."""
-        return dict(zip(self.services_of(variable), cycle(reversed(self.profiles))))
+        return {service: self._profile_by_service[service] for service in self.services_of(variable)}
+
+    def find_home_service(self, variable: str) -> str:
+        """The service to which a new entry of a declaration goes: that of the project that declares it."""
+        return self._services_by_home[self._find_home(variable)][-len(self.profiles)]
+
+    def select_service_of(self, variable: str, service: str) -> str:
+        """Return the service for a value that replaces the one in this service, for this project and profile only."""
+        if self.is_above_home(variable, service):
+            return self.find_home_service(variable)
+        return self.select_service(service)
+
+    def _find_home(self, variable: str) -> int:
+        return int(self.document["homes"].get(variable, 1)) - 1
 
     @cached_property
     def _services_by_home(self) -> list[list[str]]:
         services = self.document["services"]
         return [self._add_profiles(services[home:]) for home in range(len(services))]
 
-    def find_home_service(self, variable: str) -> str:
-        """The service to which a new entry of a declaration goes: that of the project that declares it."""
-        return self.services_of(variable)[-len(self.profiles)]
+    @cached_property
+    def _profile_by_service(self) -> dict[str, str]:
+        return {service: self.find_profile(service) for service in self.services}
+
+    def _order_by_profile(self, services: Sequence[str]) -> list[str]:
+        """Return the names of these services in the strongest profile, then those in the next one, and so on."""
+        return [_name_service(service, profile) for profile in reversed(self.profiles) for service in services]
 
     def is_profile_service(self, service: str) -> bool:
         """Whether a service is that of an active profile other than ``default``."""
@@ -290,9 +330,7 @@ class Manifest:
     def _add_profiles(self, services: Sequence[str]) -> list[str]:
         """Return each service's name in each active profile, highest precedence first."""
         return [
-            service if profile == DEFAULT_PROFILE else f"{service}/{profile}"
-            for service in reversed(services)
-            for profile in reversed(self.profiles)
+            _name_service(service, profile) for service in reversed(services) for profile in reversed(self.profiles)
         ]
 
     @property
@@ -476,6 +514,10 @@ class Manifest:
                         ViolatedGroup(name, rule, members, [member for member in members if member in present_names])
                     )
         return broken
+
+
+def _name_service(service: str, profile: str) -> str:
+    return service if profile == DEFAULT_PROFILE else f"{service}/{profile}"
 
 
 _RULES: Final[Mapping[str, Any]] = {

@@ -335,7 +335,11 @@ def _get_delivered_variable(declaration: Declaration) -> str:
 def is_related(project: Project, name: str, service: str) -> bool:
     """Whether a variable was delivered for this project, or for the folder above that declares it."""
     manifest = project.manifest
-    return service == manifest.service or (name in manifest.declarations and service in manifest.services_of(name))
+    if service == manifest.service:
+        return True
+    if name not in manifest.declarations or manifest.is_above_home(name, service):
+        return False
+    return service in manifest.services_of(name)
 
 
 def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: VariableOrigin) -> bool:

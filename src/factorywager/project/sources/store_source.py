@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -84,13 +84,13 @@ class StoreSource:
         """Return the entry for a value that replaces the current one.
 
         It is in the same project, or the current value would hide it, and in the selected profile, or other profiles
-        would get it too.
+        would get it too. An app's ``own`` variable never replaces the root's value.
         """
         from factorywager.project.variable_names import has_other_spelling
         from factorywager.stores.spelling import ignores_case
 
         refs, variable = self.list_usual_refs(declaration), self._find_other_spelling(declaration)
-        for index, ref in enumerate(refs):
+        for ref in refs:
             existing = ref
             value = yield from self.operations.stored().get(ref)
             if value is not None:
@@ -102,10 +102,10 @@ class StoreSource:
                     _warn_of_duplicate_spelling(ref, variable)
             elif value is None:
                 continue
-            selected = refs[index - index % len(self._manifest.profiles)]
-            return (
-                existing if selected == ref else (yield from self._choose_ref_in_service(selected.service, declaration))
-            )
+            selected = self._service or self._manifest.select_service_of(declaration.variable, ref.service)
+            if selected == ref.service:
+                return existing
+            return (yield from self._choose_ref_in_service(selected, declaration))
         return (yield from self.choose_new_ref(declaration))
 
     def _choose_ref_in_service(self, service: str, declaration: Declaration) -> Flow[Ref]:
@@ -158,13 +158,10 @@ class StoreSource:
                 else:
                     failures[declaration.variable] = ArgumentValueError("invalid secret name")
 
-            searched_services = [self._service] if self._service else self._manifest.services
-            for service in searched_services:
-                in_service = [
-                    declaration for declaration in remaining.values() if service in self.list_services(declaration)
-                ]
-                if in_service:
-                    yield from self._read_service(operations, service, in_service, answer, failures)
+            for service, in_service in self._plan_reads(remaining.values()):
+                unanswered = [declaration for declaration in in_service if declaration.variable in remaining]
+                if unanswered:
+                    yield from self._read_service(operations, service, unanswered, answer, failures)
                     done = answer.values | failures
                     services |= dict.fromkeys(remaining.keys() & done.keys(), service)
                     remaining = {name: declaration for name, declaration in remaining.items() if name not in done}
@@ -173,6 +170,14 @@ class StoreSource:
                 value.wipe()
             raise
         return answer._replace(failures=failures, services=services)
+
+    def _plan_reads(self, declarations: Iterable[Declaration]) -> list[tuple[str, list[Declaration]]]:
+        """Return the services to read, each with its variables. In an app, they do not all have the same order."""
+        by_step: dict[tuple[int, str], list[Declaration]] = {}
+        for declaration in declarations:
+            for step in enumerate(self.list_services(declaration)):
+                by_step.setdefault(step, []).append(declaration)
+        return [(service, by_step[rank, service]) for rank, service in sorted(by_step)]
 
     def _read_service(
         self,
