@@ -12,7 +12,7 @@ from factorywager.errors import CorruptError
 from factorywager.formats.compose import ComposeService, list_values, parse_services
 from factorywager.model.paths import get_current_directory, identify_path
 from factorywager.project.survey.files import read_text
-from factorywager.project.survey.scripts.programs import read_certain_command, strip_launchers
+from factorywager.project.survey.scripts.command_steps import find_certain_step
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout
@@ -72,7 +72,11 @@ def find_service_taking(
 
 def _list_compose_arguments(argv: Sequence[str]) -> Sequence[str]:
     """Return the words after ``docker compose``; none for any other command."""
-    words = read_certain_command(argv) or strip_launchers(argv)
+    step = find_certain_step(argv)
+    # A script that sets variables may choose other files with them.
+    if step is None or (step.calls and step.sets_variables):
+        return []
+    words = step.words
     if words[:2] == ["docker", "compose"]:
         return words[2:]
     return words[1:] if words[:1] == ["docker-compose"] else []

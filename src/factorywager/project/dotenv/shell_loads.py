@@ -15,8 +15,9 @@ from factorywager.model.home import user_home
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import format_path, get_current_directory, identify_path
 from factorywager.project.survey.files import read_source, remove_comments
-from factorywager.project.survey.scripts.modes import add_lifecycle_scripts, find_scripts
-from factorywager.project.survey.scripts.programs import find_runtime, is_tooling, strip_launchers
+from factorywager.project.survey.scripts.command_steps import strip_launchers
+from factorywager.project.survey.scripts.package_scripts import find_scripts
+from factorywager.project.survey.scripts.programs import find_runtime, is_tooling
 
 if TYPE_CHECKING:
     from .layout import DotenvFile, DotenvLayout
@@ -115,8 +116,8 @@ def _uses_value(text: str, name: str) -> bool:
         return False
 
     text = re.split(_BRANCH, text)[0]
-    steps = [strip_launchers(line.removeprefix("exec ").split()) for line in text.splitlines() if line[:1].strip()]
-    app_steps = [step for step in steps if step and (find_runtime(step[0]) or step == ["npm", "start"])]
+    steps = [strip_launchers(line.split()) for line in text.splitlines() if line[:1].strip()]
+    app_steps = [step for step in steps if find_runtime(step[0]) or step == ["npm", "start"]]
     return not all(map(is_tooling, app_steps)) or re.search(rf"\$\{{?{name}\b", text) is not None
 
 
@@ -207,7 +208,7 @@ def _list_started_scripts(_layout: DotenvLayout, argv: tuple[str, ...]) -> list[
         return []
     directory = get_current_directory()
     scripts = [Script("the command", "\n".join(argv) if "-c" in argv else " ".join(argv))]
-    scripts += [Script("package.json", text) for text in find_scripts(add_lifecycle_scripts(argv), directory)]
+    scripts += [Script("package.json", text) for text in find_scripts(argv, directory)]
     if os.path.basename(argv[0]) == "make":
         from factorywager.project.survey.tasks.make_recipes import follow_goals, read_makefile
 

@@ -18,7 +18,7 @@ from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
 
 from .files import read_text
-from .scripts.modes import read_package
+from .scripts.package_scripts import read_package
 from .scripts.workspaces import list_packages
 
 CONFIG_NAMES: Final = ("turbo.json", "turbo.jsonc")

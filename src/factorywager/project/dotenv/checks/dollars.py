@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.values import list_used_variables
-from factorywager.project.survey.scripts.modes import read_package
+from factorywager.project.survey.scripts.package_scripts import read_package
 from factorywager.project.survey.scripts.programs import may_start
 
 if TYPE_CHECKING:

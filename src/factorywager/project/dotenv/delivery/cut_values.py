@@ -11,7 +11,6 @@ from factorywager.project.dotenv.forms import keeps_dollar
 from factorywager.project.dotenv.grouping import state_fact
 from factorywager.project.dotenv.values import needs_escapes
 from factorywager.project.survey.scripts.modes import TEST
-from factorywager.project.survey.scripts.programs import is_tooling
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -29,7 +28,7 @@ def report_cut_value(
     Raises:
         ConflictError: the command is dotenv-cli, which would do so.
     """
-    if keeps_dollar(layout, name, value) or is_tooling(request.argv):
+    if keeps_dollar(layout, name, value) or router.is_tooling:
         return
     is_escaped = needs_escapes(layout, name) and not layout.is_overridden_by_entry(name)
     expands_all = name in layout.table.variables and any(loader.expands_environment for loader in layout.loaders)

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from factorywager.project.dotenv.syntax.lines import get_reference_variable, index_lines, make_reference
 from factorywager.project.location import is_within
-from factorywager.project.survey.scripts.modes import find_scripts
+from factorywager.project.survey.scripts.package_scripts import find_scripts
 from factorywager.project.survey.scripts.programs import find_runtime
 from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path
 
@@ -84,14 +84,14 @@ def _list_cached_calls(packages: Sequence[PackageManifest]) -> Iterator[tuple[_T
     """Like `_list_tasks`, for the scripts that another one starts with ``vp run --cache``."""
     for package in packages:
         names = re.findall(_CACHED_CALL, "\n".join(package.scripts))
-        for script in find_scripts(["npm", *names], package.folder):
+        for script in find_scripts(["npm", *names], package.folder, with_hooks=False):
             yield _Task(package.path, package.folder, script), True
 
 
 def _make_task(config: str, options: Mapping[str, str]) -> _Task:
     folder = os.path.normpath(os.path.join(os.path.dirname(config), *_list_strings(options.get("cwd", ""))))
     command = " && ".join(_list_strings(options.get("command", "")))
-    scripts = find_scripts(command.split(), folder)
+    scripts = find_scripts(command.split(), folder, with_hooks=False)
 
     # Version 1 has moved the lists into `cache`.
     lists = {**options, **_read_object(options.get("cache", ""))}

@@ -1,4 +1,4 @@
-"""Split a command into the steps that it runs, and tell whether all of them are tests."""
+"""Split a command into the steps that it runs. The scripts of package.json replace the package manager's call."""
 
 from __future__ import annotations
 
@@ -9,114 +9,162 @@ from itertools import pairwise
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
-from factorywager.project.location import is_within
+from factorywager.model.paths import get_current_directory
 
-from .modes import add_lifecycle_scripts, find_scripts
+from .package_scripts import PACKAGE_MANAGERS, ScriptCall, find_script_call, leaves_package
 
+# The programs that start the rest of their command line, and pass their environment on.
+_LAUNCHERS: Final = ("env", "exec", "time", "npx", "bunx", "uvx", "cross-env")
+_LAUNCHERS_WITH_SUBCOMMAND: Final = (
+    "uv run", "poetry run", "pipenv run", "pdm run", "hatch run", "coverage run",
+    "bundle exec", "npm exec", "pnpm exec", "yarn exec",
+)  # fmt: skip
+_MAX_CALLS: Final = 5  # scripts that call each other
+
+# These two are compiled on import, because the daemon would otherwise do that again for each start.
+_SEPARATOR: Final = re.compile(r"(?<![<>])&+|[;|\n]+")  # not the & of 2>&1
+_WORD: Final = re.compile(r"""(?:"[^"]*"|'[^']*'|\S)+""")
 _SHELL: Final = r"(?:ba|z|da)?sh -[a-z]*c "
-_SEPARATOR: Final = r"(?<![<>])&+|[;|\n]+"  # not the & of 2>&1
-_WITHOUT_EFFECT: Final = r"(?:#|(?:echo|printf|mkdir|rm|tee|set|exit|true)\b(?!.*\$))"
-_LAUNCHERS: Final = (
-    r"(?:(?:\w+=\S*|env|exec|time|timeout \w+|npx|bunx|cross-env|(?:pnpm|bundle|npm) exec|pnpm|yarn|php|python[\d.]*"
-    r"|(?:uv|poetry|pipenv|pdm|hatch|coverage) run|-m|dotenvx? [^;&|]*? --) +)*(?:[\w./-]*/)?"
-)
-# The programs that only run tests, and how the names of the files end in which those tests may have a default.
-_TEST_RUNNERS: Final = {
-    r"pytest|unittest|manage\.py test": (".py", ".ini", ".cfg", ".toml"),
-    r"jest|vitest|mocha|ava|playwright test|node --test|(?:bun|deno) test": ("js", "jsx", "ts", "tsx", "package.json"),
-    r"phpunit|pest|artisan test": (".php", ".xml", ".xml.dist", "composer.json"),
-    r"rspec|(?:rails|rake) test": (".rb", ".rake"),
-    r"go test|gotestsum": (".go",),
-    r"cargo (?:test|nextest)": (".rs",),
-    r"(?:dotnet|mix) test": (),
-}
+_WITHOUT_EFFECT: Final = r"#|cd |(?:echo|printf|mkdir|rm|tee|set|exit|true)\b(?!.*\$)"
 _MAY_TAKE_VALUE: Final = r"-(?![xvqs]+$|-$)[^=]+"
-_BRANCH: Final = r"(?m)^\s*(?:if|case|while|for|function)\b|\(\)\s*\{|\|\||\]\s*&&"
 
 
 class Step(NamedTuple):
-    """One program's command line, and the folder in which it runs."""
+    """One program that a command starts.
 
-    line: str
+    Attributes:
+        argv: its whole command line, such as ``DEBUG=1 uv run .venv/bin/pytest -x``.
+        words: the program's name and its arguments, such as ``pytest -x``.
+        folder: the one in which it runs.
+        calls: those of the package scripts that lead to it.
+    """
+
+    argv: Sequence[str]
+    words: list[str]
     folder: str
+    calls: Sequence[ScriptCall]
+
+    @property
+    def launchers(self) -> Sequence[str]:
+        """The words before the program, with those that set variables."""
+        return self.argv[: -len(self.words)]
+
+    @property
+    def sets_variables(self) -> bool:
+        """Whether the program gets variables from the command line."""
+        return "=" in "".join(self.launchers)
+
+    @property
+    def line(self) -> str:
+        """`argv`, as text."""
+        return " ".join(self.argv)
+
+    @property
+    def command(self) -> str:
+        """`words`, as text."""
+        return " ".join(self.words)
 
     def list_paths(self) -> list[str]:
         """Return the existing files and folders that it names, as in ``pytest api`` or ``go test ./api/...``."""
         # The value of an option, as in `--ignore api`, selects nothing.
-        operands = [word for before, word in pairwise(self.line.split()) if not re.fullmatch(_MAY_TAKE_VALUE, before)]
+        operands = [word for before, word in pairwise(self.words) if not re.fullmatch(_MAY_TAKE_VALUE, before)]
         words = [word.strip("'\"").removesuffix("...").partition("::")[0] for word in operands]
         paths = [os.path.normpath(os.path.join(self.folder, word)) for word in words if word != "test"]
         return list(filter(os.path.exists, paths))
 
 
+def list_steps(argv: Sequence[str], directory: str) -> list[Step]:
+    """Return all steps of a command. A shell is one step, whatever it is told to run."""
+    return _resolve(argv, directory, calls=()) if argv else []
+
+
+def find_only_step(argv: Sequence[str], directory: str) -> Step | None:
+    """Return the step of a command that has just one."""
+    steps = list_steps(argv, directory)
+    return steps[0] if len(steps) == 1 else None
+
+
+def find_certain_step(argv: Sequence[str]) -> Step | None:
+    """Return the step of a command in the current folder that is one program, or a script as plain as a typed one."""
+    step = find_only_step(argv, get_current_directory())
+    return step if step and all(call.is_plain for call in step.calls) else None
+
+
 def split_command(argv: Sequence[str], directory: str) -> list[Step]:
-    """Return the steps of a command line, as `split_line` does."""
-    line = " ".join([os.path.basename(argv[0]), *argv[1:]]) if argv else ""
-    return list(split_line(re.sub(rf"\A{_SHELL}", "", line), directory))
+    """Return the steps of a command that may use a variable, also those of the code in ``sh -c CODE``."""
+    words = [*map(os.path.basename, argv[:1]), *argv[1:]]
+    line = " ".join(words)
+    if shell := re.match(_SHELL, line):
+        return split_line(line[shell.end() :], directory)
+    return list(filter(_may_use_variables, list_steps(words, directory)))
 
 
-def split_line(line: str, directory: str) -> Iterator[Step]:
-    """Yield the steps of a line for a shell. The scripts of package.json replace the package manager that runs them."""
-    from .workspaces import leaves_package
-
-    for folder, part in _follow_folders(line, directory):
-        words = part.split()
-        if words[:2] == ["npm", "t"]:
-            words[1] = "test"
-        scripts = [] if leaves_package(part) else find_scripts(add_lifecycle_scripts(words), folder)
-        if not scripts:
-            yield Step(part, folder)
-
-        # The arguments go to the script, and may select the tests.
-        arguments = part.partition(" -- ")[2] if words[0] == "npm" else " ".join(words[3 if "run" in words else 2 :])
-        for script in scripts:
-            for inner_folder, inner in _follow_folders(script, folder):
-                # `find_scripts` has listed the scripts that this one starts in its own package.
-                is_listed = inner_folder == folder and not leaves_package(inner) and find_scripts(inner.split(), folder)
-                if not is_listed:
-                    yield Step(f"{inner} {arguments}".strip(), inner_folder)
+def split_line(line: str, directory: str) -> list[Step]:
+    """Return the steps of a line for a shell that may use a variable."""
+    steps = [step for words, folder in _follow_folders(line, directory) for step in list_steps(words, folder)]
+    return list(filter(_may_use_variables, steps))
 
 
-def _follow_folders(line: str, folder: str) -> Iterator[tuple[str, str]]:
-    """Yield each simple command that may use a variable, after the folder in which it runs."""
+def _may_use_variables(step: Step) -> bool:
+    return not re.match(_WITHOUT_EFFECT, step.line)
+
+
+def _resolve(argv: Sequence[str], folder: str, calls: Sequence[ScriptCall]) -> list[Step]:
+    """Return the steps of a simple command: itself, or those of the script that it calls."""
+    step = Step(argv, strip_launchers(argv), folder, calls)
+    manager, *arguments = step.words
+    if manager not in PACKAGE_MANAGERS or len(calls) == _MAX_CALLS or leaves_package(step.command):
+        return [step]
+
+    call = find_script_call(step.words, folder)
+    if call is None:
+        # If no script has its name, these two run a dependency's program.
+        is_launcher = manager in ("pnpm", "yarn") and bool(arguments)
+        return [step._replace(words=strip_launchers(arguments)) if is_launcher else step]
+
+    commands = [*_follow_folders(call.before, folder), *_follow_folders(call.text, folder)]
+    if commands:  # the arguments are appended to the script's text
+        commands[-1][0].extend(call.arguments)
+    commands += _follow_folders(call.after, folder)
+
+    steps = []
+    for words, inner_folder in commands:
+        steps += _resolve([*step.launchers, *words], inner_folder, [*calls, call])
+    return steps
+
+
+def _follow_folders(line: str, folder: str) -> Iterator[tuple[list[str], str]]:
+    """Yield the words of each simple command, and the folder in which it runs."""
     start = folder
-    for raw in re.split(_SEPARATOR, line):
+    for raw in _SEPARATOR.split(line):
         part = raw.strip(" \t()")
+        if words := _WORD.findall(part):
+            yield words, folder
         if part.startswith("cd "):
             target = os.path.normpath(os.path.join(folder, part[3:].strip(" '\"")))
             folder = target if os.path.isdir(target) else start
-        elif part and not re.match(_WITHOUT_EFFECT, part):
-            yield folder, part
         if raw.rstrip().endswith(")"):  # the end of a subshell
             folder = start
 
 
-def is_test_step(step: Step) -> bool:
-    """Whether a step's program is a test runner."""
-    return _find_suffixes(step) is not None
+def strip_launchers(argv: Sequence[str]) -> list[str]:
+    """Return ``["pytest", "-x"]`` for ``DEBUG=1 uv run .venv/bin/pytest -x``. The command must have a word."""
+    words = list(argv)
+    while 0 < (count := _count_launcher_words(words)) < len(words):
+        del words[:count]
+
+    first, *arguments = words
+    program = first if _is_assignment(first) else os.path.basename(first).removesuffix(".exe")
+    return [program, *arguments]
 
 
-def is_served_by(step: Step, path: str) -> bool:
-    """Whether a step runs tests to which a file applies: it is in their language, and among or above them."""
-    suffixes = _find_suffixes(step)
-    is_dotenv = "env" in os.path.basename(path).split(".")
-    if suffixes is None or not (is_dotenv or path.endswith(suffixes)):
-        return False
-    folder = os.path.dirname(path)
-    # The program may be a path too, as in `python manage.py test`.
-    places = [place for place in step.list_paths() if not place.endswith(("manage.py", "artisan"))] or [step.folder]
-    return all(is_within(place, folder) or is_within(folder, place) for place in places)
+def _count_launcher_words(words: Sequence[str]) -> int:
+    program = os.path.basename(words[0])
+    if _is_assignment(words[0]) or program in _LAUNCHERS:
+        return 1
+    # `timeout` takes a duration first.
+    return 2 if program == "timeout" or " ".join([program, *words[1:2]]) in _LAUNCHERS_WITH_SUBCOMMAND else 0
 
 
-def always_runs_tests(script: str, directory: str) -> bool:
-    """Whether a shell script starts a test runner under no condition, and loads no dotenv file for it."""
-    if ".env" in script or re.search(_BRANCH, script):
-        return False
-    return any(map(is_test_step, split_line(script, directory)))
-
-
-def _find_suffixes(step: Step) -> tuple[str, ...] | None:
-    for runner, suffixes in _TEST_RUNNERS.items():
-        if re.match(rf"{_LAUNCHERS}(?:{runner})(?!\S)", step.line):
-            return suffixes
-    return None
+def _is_assignment(word: str) -> bool:
+    return "=" in word and word.partition("=")[0].isidentifier()

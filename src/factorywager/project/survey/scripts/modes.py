@@ -6,19 +6,16 @@ variable unset, and it errs towards test mode: tests must not get the developmen
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import make_relative_path
 from factorywager.project.survey.files import TEST_WORD, read_source, remove_comments
-from factorywager.system.files.reading import decode_file_text, read_regular_file
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
-    from factorywager.project.survey.tasks.task import Task
 
 TEST: Final = "test"
 
@@ -33,8 +30,6 @@ _MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.e
 _BUILD: Final = r"(?:(?<![^\s'\"])build|\bnext start)(?![^\s;&|'\"])(?![^;&|\n]*--mode)"
 _PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
 _NODE: Final = r"\b(?:node|npm|npx|pnpm|yarn|bun|vite)\b"
-_PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
-_MAX_BYTES: Final = 1 << 20  # bytes of a package.json
 
 
 def find_modes(
@@ -45,16 +40,18 @@ def find_modes(
     Args:
         tables: those of all the dotenv files whose secrets the command gets, if they are known.
     """
+    from .package_scripts import find_scripts
+
     modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
-    text = " ".join(
-        _NOT_A_TEST.sub(" ", fragment) for fragment in [*short_words, *find_scripts(short_words, directory)]
-    )
+    scripts = find_scripts(short_words, directory, with_hooks=False)
+    text = " ".join(_NOT_A_TEST.sub(" ", fragment) for fragment in [*short_words, *scripts])
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
     if _TEST_PATTERN.search(text) or short_words[:2] == ["npm", "t"]:
         modes.append(TEST)
     elif "task" in text or "just" in text:  # else nothing need be imported
+        from factorywager.project.survey.tasks.task_runners import find_started_tasks
         from factorywager.project.survey.tasks.task_tests import is_test_run
 
         if is_test_run(find_started_tasks(argv, directory), tables):
@@ -64,7 +61,9 @@ def find_modes(
 
 def is_production_build(argv: Sequence[str], directory: str) -> bool:
     """Whether a command makes or serves a build, for which frameworks choose production without showing the mode."""
-    texts = find_scripts(argv, directory) or [" ".join(argv)]
+    from .package_scripts import find_scripts
+
+    texts = find_scripts(argv, directory, with_hooks=False) or [" ".join(argv)]
     candidates = [text for text in texts if "build" in text or "next start" in text]  # else nothing need be compiled
     return any(re.search(_BUILD, text) for text in candidates)
 
@@ -105,60 +104,3 @@ def _chooses_file_by_mode(folder: str) -> bool:
     if "laravel/lumen-framework" in read_source(os.path.join(folder, "composer.json")):
         return ".env" in remove_comments(read_source(os.path.join(folder, "bootstrap", "app.php")))
     return os.path.isfile(os.path.join(folder, "artisan"))
-
-
-def add_lifecycle_scripts(argv: Sequence[str]) -> list[str]:
-    """The words of a command, and the names of the scripts that npm runs before and after them, for `find_scripts`."""
-    return [*argv, *(hook + word for word in argv for hook in ("pre", "post"))]
-
-
-def read_package(directory: str) -> dict[str, Any]:
-    """The contents of a folder's package.json; none if it is missing or invalid, which the package manager reports."""
-    try:
-        text = decode_file_text(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES))
-        package = _parse_package(text)
-    except (OSError, ValueError, RecursionError):
-        return {}
-    return package if isinstance(package, dict) else {}
-
-
-def _parse_package(text: str) -> Any:
-    try:
-        return json.loads(text)
-    except ValueError:  # Bun accepts comments and trailing commas
-        from factorywager.formats.structured.json_text import blank_comments
-
-        return json.loads(blank_comments(text))
-
-
-def find_scripts(argv: Sequence[str], directory: str) -> list[str]:
-    """The scripts that a package manager runs for these words, and the scripts that those run."""
-    if not argv or argv[0] not in _PACKAGE_MANAGERS:
-        return []
-    scripts = read_package(directory).get("scripts")
-    if not isinstance(scripts, dict):
-        return []
-    commands, pending = [], list(argv[1:])
-    while pending:
-        script = scripts.pop(pending.pop(), None)
-        if isinstance(script, str):
-            commands.append(script)
-            pending += re.findall(r"(?:npm run|npm:|pnpm run|pnpm|yarn run|yarn|bun run) ?([\w:.-]+)", script)
-    return commands
-
-
-def find_started_tasks(argv: Sequence[str], directory: str) -> list[Task]:
-    """The tasks of Task and just that a command starts, also through other tasks, make and package.json."""
-    from factorywager.project.survey.tasks.task_runners import follow_calls
-
-    return follow_calls(" ".join(argv), directory, _add_scripts)
-
-
-def _add_scripts(command: str, directory: str) -> list[str]:
-    """Return a command line, and the scripts of package.json or the recipes of make that it runs."""
-    program, *arguments = command.split() or [""]
-    if os.path.basename(program) == "make":
-        from factorywager.project.survey.tasks.make_recipes import list_recipe_lines
-
-        return [command, *list_recipe_lines(arguments, directory)]
-    return [command, *find_scripts(add_lifecycle_scripts([os.path.basename(program), *arguments]), directory)]

@@ -6,14 +6,10 @@ expression, because the daemon would compile it again for each start.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable, Sequence
-from itertools import dropwhile
 from typing import Final
 
-from .modes import add_lifecycle_scripts, find_scripts
-
-_LAUNCHER_WORDS: Final = ("npx", "bunx", "pnpm", "yarn", "exec", "cross-env")
+from .command_steps import find_only_step
 
 # Node, the package manager or Next.js reads these before the dotenv files are loaded.
 _EARLY_NAMES: Final = ("PORT", "HOSTNAME", "TZ", "LANG", "DEBUG", "CI", "NO_COLOR", "FORCE_COLOR")
@@ -39,30 +35,15 @@ def starts_only_next_dev(argv: Sequence[str], directory: str) -> bool:
 
 
 def find_only_command(argv: Sequence[str], directory: str) -> list[str]:
-    """Return the words of a command without its launcher, or those of the package script, if it runs just one."""
-    # `yarn next dev` runs no script named `dev`.
-    names_program = len(argv) > 1 and argv[1] in ("exec", "next", "vite") and not find_scripts(argv[:2], directory)
-    scripts = [] if names_program else find_scripts(add_lifecycle_scripts(argv), directory)
-    if len(scripts) > 1:
-        return []
-    command = argv
-    if scripts:
-        # The script gets the words after its name, as in `npm run dev -- --port 4000`.
-        _name, *arguments = (word for word in argv[1:] if word not in ("run", "--"))
-        command = [*scripts[0].split(), *arguments]
-
-    words = list(dropwhile(_is_prefix, command))
-    return [os.path.basename(words[0]), *words[1:]] if words else []
+    """Return the words of the one program that a command starts; none if anything else may use a setting."""
+    step = find_only_step(argv, directory)
+    # `URL=$API_URL next dev` uses one, unlike `NODE_OPTIONS=--inspect next dev`.
+    return [] if step is None or "$" in "".join(step.launchers) else step.words
 
 
 def has_only_options(arguments: Iterable[str]) -> bool:
     """Whether there is no other word, which may be a folder with a .env of its own, a mode or a second command."""
     return all(_is_option(word) or _is_address(word) for word in arguments)
-
-
-def _is_prefix(word: str) -> bool:
-    """Whether a word can stand before the program without using a setting, as ``NODE_OPTIONS=--inspect`` does."""
-    return word in _LAUNCHER_WORDS or ("=" in word and "$" not in word)
 
 
 def _is_option(word: str) -> bool:

@@ -11,7 +11,8 @@ from typing import Final
 from factorywager.project.location import is_within
 from factorywager.project.survey.files import MAX_ENTRIES, MAX_FOLDERS, walk_sources
 
-from .command_steps import Step, is_test_step, split_command
+from .command_steps import Step, split_command
+from .programs import is_test_step
 from .workspaces import list_selected_packages
 
 _APP_FILES: Final = frozenset(
@@ -38,9 +39,9 @@ def list_started_apps(argv: Sequence[str], directory: str, root: str) -> list[st
 
 
 def _list_places(step: Step, root: str) -> list[str]:
-    if packages := list_selected_packages(step.line, step.folder, root):
+    if packages := list_selected_packages(step.command, step.folder, root):
         return packages
-    if option := re.match(_FOLDER_OPTION, step.line):
+    if option := re.match(_FOLDER_OPTION, step.command):
         return [os.path.normpath(os.path.join(step.folder, option[1]))]
     if is_test_step(step) and (paths := step.list_paths()):
         return paths

@@ -10,21 +10,17 @@ from typing import Final
 from factorywager.model.paths import format_path, make_relative_path
 from factorywager.project.survey.files import should_search_folder
 
-from .modes import add_lifecycle_scripts, find_scripts, read_package
+from .command_steps import find_only_step
+from .package_scripts import RUNS_IN_PACKAGES, find_scripts, leaves_package, read_package
 
-_RUNNER: Final = (
-    r"(?:(?:npx|bunx|yarn|pnpm|pnpm exec) )?(?:turbo|lerna) |yarn workspaces? "
-    r"|npm .*(?<= )(?:--workspaces?|-ws?)\b|(?:pnpm|bun) (?:run )?(?:-r|--recursive|-F|--filter)\b"
-)
-_RUNS_AT_ROOT: Final = r"[;&|]|//#|--include-workspace-root|-iwr"
-_RUNS_IN_FOLDER: Final = r"(?:npm|pnpm|yarn|bun) .*(?<= )(?:--prefix|-C|--dir|--cwd)[ =]"
+_RUNS_AT_ROOT: Final = r"//#|--include-workspace-root|-iwr"
 _SELECTOR: Final = (
     r"(?:yarn workspace| -[wFC]| --(?:workspace|filter|scope|prefix|dir|cwd))[ =](\S+)"
     r"| (\S+)#(?:test|e2e)"  # a task of Turborepo
 )
 # `nx test web`, `nx run web:test` and `nx run-many -t test -p web,api`.
 _NX: Final = (
-    r"(?:(?:npx|bunx|yarn|pnpm|pnpm exec) )?nx (?:run ([^\s:]+):"
+    r"nx (?:run ([^\s:]+):"
     r"|run-many .*?(?<= )(?:-p|--projects)[ =]((?:[^\s-]\S* ?)+)"
     r"|(?!run|affected|exec)[\w:-]+ ([^\s-]\S*))"
 )
@@ -33,12 +29,11 @@ _TURBO: Final = r"(?<![\w-])turbo(?![\w.-])"  # not `next dev --turbo`
 
 def list_started_packages(argv: Sequence[str], root: str) -> set[str]:
     """The packages that a command may start, as relative paths; none if it may run something at the root too."""
-    return set(map(format_path, list_packages(root))) if _find_runner(argv, root, _RUNNER) else set()
-
-
-def leaves_package(line: str) -> bool:
-    """Whether a package manager's command line runs the scripts of other packages than the current one."""
-    return re.match(f"{_RUNNER}|{_RUNS_IN_FOLDER}", line.partition(" -- ")[0]) is not None
+    step = find_only_step(argv, root)  # any further step may run at the root
+    if step is None or re.search(_RUNS_AT_ROOT, step.command):
+        return set()
+    runs_in_packages = re.match(RUNS_IN_PACKAGES, step.command.partition(" -- ")[0])
+    return set(map(format_path, list_packages(root))) if runs_in_packages else set()
 
 
 def list_selected_packages(line: str, directory: str, root: str) -> list[str]:
@@ -78,7 +73,7 @@ def depends_on(package: str, other: str) -> bool:
 
 def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
     """Whether a command or one of its scripts names Turborepo."""
-    return any(re.search(_TURBO, text) for text in [*argv, *find_scripts(argv, directory)])
+    return any(re.search(_TURBO, text) for text in [*argv, *find_scripts(argv, directory, with_hooks=False)])
 
 
 def list_packages(root: str) -> list[str]:
@@ -90,16 +85,3 @@ def list_packages(root: str) -> list[str]:
             packages.append(folder)
             subfolders.clear()
     return packages
-
-
-def _find_runner(argv: Sequence[str], root: str, pattern: str) -> str:
-    """Return the command line that runs only in packages, without the scripts' arguments; empty if there is none."""
-    scripts = find_scripts(add_lifecycle_scripts(argv), root)
-    commands = [" ".join(argv)]
-    if len(scripts) == 1:  # any further script may run at the root
-        commands += scripts
-    for command in commands:
-        runner = command.partition(" -- ")[0]
-        if re.match(pattern, runner) and not re.search(_RUNS_AT_ROOT, command):
-            return runner
-    return ""

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from factorywager.project.survey.files import read_source, remove_comments
-from factorywager.project.survey.scripts.programs import list_steps
+from factorywager.project.survey.scripts.programs import list_evident_steps
 
 _RULE: Final = r"(?m)^([^\s=:][^=:\n]*):(?!:?=)(.*)\n((?:\t.*\n|\n|(?:if|else|endif).*\n)*)"
 _HARMLESS_OPTIONS: Final = ("-s", "--silent", "-e", "-k", "-B")
@@ -21,7 +21,7 @@ _MAY_START: Final = (
 
 def starts_no_container(argv: Sequence[str]) -> bool:
     """Whether a command runs only targets of the current folder's Makefile, whose recipes evidently start none."""
-    steps = list_steps(argv)
+    steps = [step.words for step in list_evident_steps(argv)]
     if not steps or any(step[0] != "make" for step in steps) or os.path.lexists("GNUmakefile"):
         return False
     text = remove_comments(read_source("Makefile")).replace("\\\n", " ")

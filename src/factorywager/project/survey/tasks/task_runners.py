@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from fnmatch import fnmatchcase
 from functools import cache
 from typing import Final
 
 from factorywager.project.survey.files import identify_runner, read_source
+from factorywager.project.survey.scripts.package_scripts import find_scripts
 
 from .justfile import read_recipes
 from .task import Task
@@ -35,16 +36,12 @@ _TEMPLATE: Final = r"\{\{.*?\}\}"
 _LOCATION: Final = {"task": r" (?:-[dt]|--dir|--taskfile)[ =](\S+)", "just": r" (?:-f|--justfile)[ =](\S+)"}
 
 
-def follow_calls(first: str, directory: str, add_scripts: Callable[[str, str], list[str]]) -> list[Task]:
-    """Return the tasks that a command line names, and those that they start.
-
-    Args:
-        add_scripts: takes a command line and its folder, and returns it with the other ones that it runs.
-    """
+def find_started_tasks(argv: Sequence[str], directory: str) -> list[Task]:
+    """Return the tasks of Task and just that a command starts, also through other tasks, make and package.json."""
     read_file = cache(_read_file)
     started: list[Task] = []
     # Each command line has its folder, the main file of the task that runs it, and whether `.env` is exported to it.
-    pending = [(command, directory, "", False) for command in add_scripts(first, directory)]
+    pending = [(command, directory, "", False) for command in _add_scripts(" ".join(argv), directory)]
     while pending:
         command, folder, caller, is_exported = pending.pop()
         for runner, arguments in _find_calls(command):
@@ -60,8 +57,19 @@ def follow_calls(first: str, directory: str, add_scripts: Callable[[str, str], l
                 exports = os.path.join(home, ".env") in task.exported_files
                 for step in task.commands:
                     is_inherited = is_exported or (exports and step not in task.dependencies)
-                    pending += [(line, home, path, is_inherited) for line in add_scripts(step, home)]
+                    pending += [(line, home, path, is_inherited) for line in _add_scripts(step, home)]
     return started
+
+
+def _add_scripts(command: str, directory: str) -> list[str]:
+    """Return a command line, and the scripts of package.json or the recipes of make that it runs."""
+    path, *arguments = command.split() or [""]
+    program = os.path.basename(path)
+    if program == "make":
+        from .make_recipes import list_recipe_lines
+
+        return [command, *list_recipe_lines(arguments, directory)]
+    return [command, *find_scripts([program, *arguments], directory)]
 
 
 def _find_calls(command: str) -> list[tuple[str, str]]:
