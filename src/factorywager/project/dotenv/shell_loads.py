@@ -210,9 +210,9 @@ def _list_started_scripts(_layout: DotenvLayout, argv: tuple[str, ...]) -> list[
     scripts = [Script("the command", "\n".join(argv) if "-c" in argv else " ".join(argv))]
     scripts += [Script("package.json", text) for text in find_scripts(argv, directory)]
     if os.path.basename(argv[0]) == "make":
-        from factorywager.project.survey.tasks.make_recipes import follow_goals, read_makefile
+        from factorywager.project.survey.tasks.make_recipes import list_certain_lines, read_makefile
 
-        scripts += [Script("the makefile", line) for line in follow_goals(argv[1:], read_makefile(directory))]
+        scripts += [Script("the makefile", line) for line in list_certain_lines(argv[1:], read_makefile(directory))]
 
     seen = set()
     for script in scripts:  # the list grows

@@ -1,4 +1,4 @@
-"""Find the commands that a call of make runs, so that the tasks which they start are known."""
+"""Find the commands that a call of make runs."""
 
 from __future__ import annotations
 
@@ -7,19 +7,27 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.survey.files import read_source, remove_comments
 
 _FILE_NAMES: Final = ("GNUmakefile", "makefile", "Makefile")  # in the order in which make looks for them
-_RULE: Final = r"(?m)^(\w[\w./ -]*):(?!:?=)([^\n#=]*)(?:#.*)?$((?:\n(?:\t.*)?$)*)"
+_RULE: Final = r"(?m)^([^\s=:][^=:\n]*):(?!:?=)([^#\n]*).*\n((?:\t.*\n|\n|(?:ifn?eq|ifn?def|else|endif)\b.*\n)*)"
 _CONDITIONAL: Final = r"(?ms)^ *if(?:n?eq|n?def)\b.*?^ *endif\b"
 _OTHER_FILE_OPTIONS: Final = ("-C", "-f", "--directory", "--file", "--makefile")
+
+
+class Recipes(NamedTuple):
+    """The lines of some targets and their prerequisites, and whether the makefile has a rule for each of those."""
+
+    lines: list[str]
+    is_complete: bool
 
 
 def list_recipe_lines(arguments: Sequence[str], directory: str) -> list[str]:
     """Return the lines that the targets in make's arguments and their prerequisites run under no condition."""
     text = read_makefile(directory)
     # If make loads a dotenv file, its values may win over those of a task.
-    return [] if ".env" in text else follow_goals(arguments, text)
+    return [] if ".env" in text else list_certain_lines(arguments, text)
 
 
 def read_makefile(directory: str) -> str:
@@ -28,27 +36,44 @@ def read_makefile(directory: str) -> str:
     return remove_comments(next(filter(None, texts), "").replace("\r\n", "\n"))
 
 
-def follow_goals(arguments: Sequence[str], text: str) -> list[str]:
+def list_certain_lines(arguments: Sequence[str], text: str) -> list[str]:
     """Return the lines of `list_recipe_lines` for a makefile's text, whatever it loads."""
+    return follow_goals(arguments, re.sub(_CONDITIONAL, "", text)).lines
+
+
+def follow_goals(arguments: Sequence[str], text: str) -> Recipes:
+    """Return what make may run for its arguments, under any condition."""
     if any(word.startswith(_OTHER_FILE_OPTIONS) for word in arguments):
-        return []
+        return Recipes([], is_complete=False)
 
-    rules = {}
-    for targets, prerequisites, recipe in re.findall(_RULE, re.sub(_CONDITIONAL, "", text)):
-        for target in targets.split():
-            rules[target] = (prerequisites.split(), [line.strip("\t @-+") for line in recipe.splitlines()])
-
+    prerequisites, recipes = _read_rules(text)
     pending = [word for word in arguments if not word.startswith("-") and "=" not in word]
     if not pending and ".DEFAULT_GOAL" not in text:
-        pending = list(rules)[:1]
+        pending = [target for target in recipes if not target.startswith((".", "%"))][:1]
 
     lines = []
+    goals = set()
+    targets = set(recipes)
     while pending:
-        prerequisites, recipe = rules.pop(pending.pop(), ([], []))
-        pending += prerequisites
-        for line in recipe:
-            if call := re.fullmatch(r"(?:make|\$[({]MAKE[)}]) ([\w. -]+)", line):
-                pending += [] if "-C" in line else call[1].split()
-            else:
-                lines.append(line)
-    return lines
+        target = pending.pop()
+        goals.add(target)
+        pending += prerequisites.pop(target, [])
+        for line in recipes.pop(target, []):
+            lines.append(line)
+            if call := re.fullmatch(r"(?:make|\$[({]MAKE[)}]) (?!.*-C)([\w. -]+)", line):
+                pending += call[1].split()
+    # Any other goal is a variable, or the target of a pattern or of another file.
+    return Recipes(lines, is_complete=bool(goals) and goals <= targets)
+
+
+def _read_rules(text: str) -> tuple[dict[str, list[str]], dict[str, list[str]]]:
+    """Return the prerequisites and the recipe of each target."""
+    prerequisites: dict[str, list[str]] = {}
+    recipes: dict[str, list[str]] = {}
+    for targets, rest, recipe in re.findall(_RULE, text.replace("\\\n", " ") + "\n"):
+        # `test: DB_NAME = test` names no prerequisite.
+        words = rest.split() if "=" not in rest or ";" in rest else []
+        for target in targets.split():
+            prerequisites.setdefault(target, []).extend(words)
+            recipes.setdefault(target, []).extend(line.strip("\t @-+") for line in recipe.splitlines())
+    return prerequisites, recipes
