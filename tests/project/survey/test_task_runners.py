@@ -9,6 +9,8 @@ import pytest
 from factorywager.project.dotenv.checks.other_setters import list_setter_warnings
 from factorywager.project.survey.defaults import find_defaults, find_files_with_defaults
 from factorywager.project.survey.scripts.modes import find_modes
+from factorywager.project.survey.tasks.outline import read_reachable_text
+from factorywager.project.survey.tasks.task_runners import find_started_tasks
 
 from ..checkout import COMMENT, DJANGO, TEST_DEFAULT, TEST_FILE, Checkout
 
@@ -405,3 +407,46 @@ endif
 def test_a_task_keeps_its_value_below_make(shop: Checkout, first_line: str, command: str, is_withheld: bool) -> None:
     files = {"Taskfile.yml": _TASKS, "Makefile": f"{first_line}\n{_MAKEFILE}"}
     assert _is_withheld(shop, files, command) is is_withheld
+
+
+_PLAIN_TASKS = """\
+version: '3'
+tasks:
+  dev:
+    deps: [generate]
+    cmds: [go run .]
+  generate: go generate
+  test:
+    env: {KEY: own}
+    cmd: go test
+"""
+
+
+def test_run_parses_no_taskfile_if_the_started_tasks_cannot_matter(shop: Checkout, monkeypatch) -> None:
+    text = _PLAIN_TASKS.replace("KEY", "OTHER")
+    shop.add({".env": "KEY=dev # comment\nPORT=80", "Taskfile.yml": text}, "godotenv")
+    monkeypatch.delattr("factorywager.formats.structured.yaml_tree.read_documents")
+    assert shop.deliver("task dev").variables == {"KEY": "dev", "PORT": "80"}
+
+
+@pytest.mark.parametrize(
+    ("tasks", "files"),
+    [
+        ("  start: {deps: [middle]}\n  middle: {deps: [own]}", {}),
+        ("  other: {aliases: [start], deps: [own]}", {}),
+        ("  sta*: {deps: [own]}", {}),
+        ("  other: &shared {deps: [own]}\n  start: *shared", {}),
+        ("  start: {cmds: [{for: [wn], task: 'o{{.ITEM}}'}]}", {}),
+        ("  start: task -d api", {"api/Taskfile.yml": "version: '3'\ntasks:\n  default: {env: {KEY: x}, cmd: air}"}),
+        ("  start: npm run go", {"package.json": '{"scripts": {"go": "task own"}}'}),
+        ("  start: make go", {"Makefile": "go:\n\ttask own"}),
+        ("  start: air\nenv: {KEY: x}", {}),
+        ("  start: air\nincludes: {a: a.yml}", {"a.yml": "version: '3'\nenv: {KEY: x}\ntasks: {}"}),
+    ],
+)
+def test_the_outline_of_a_taskfile_misses_no_started_task(shop: Checkout, tasks: str, files: dict[str, str]) -> None:
+    shop.write({"Taskfile.yml": f"version: '3'\ntasks:\n  own: {{env: {{KEY: x}}, cmd: air}}\n{tasks}", **files})
+    argv = ["task", "start"]
+    assert any("KEY" in task.assigned for task in find_started_tasks(argv, str(shop.root)))
+    text = read_reachable_text(argv, str(shop.root))
+    assert text is None or "KEY" in text

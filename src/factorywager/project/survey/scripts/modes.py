@@ -51,12 +51,20 @@ def find_modes(
     if _TEST_PATTERN.search(text) or short_words[:2] == ["npm", "t"]:
         modes.append(TEST)
     elif "task" in text or "just" in text:  # else nothing need be imported
-        from factorywager.project.survey.tasks.task_runners import find_started_tasks
-        from factorywager.project.survey.tasks.task_tests import is_test_run
-
-        if is_test_run(find_started_tasks(argv, directory), tables):
-            modes.append(TEST)
+        modes += _find_task_modes(argv, directory, tables)
     return normalize_modes(modes)
+
+
+def _find_task_modes(argv: Sequence[str], directory: str, tables: Sequence[DotenvTable]) -> list[str]:
+    from factorywager.project.survey.tasks.outline import read_reachable_text
+
+    text = read_reachable_text(argv, directory)
+    if text is not None and not _TEST_PATTERN.search(text):
+        return []
+    from factorywager.project.survey.tasks.task_runners import find_started_tasks
+    from factorywager.project.survey.tasks.task_tests import is_test_run
+
+    return [TEST] if is_test_run(find_started_tasks(argv, directory), tables) else []
 
 
 def is_production_build(argv: Sequence[str], directory: str) -> bool:
