@@ -11,7 +11,7 @@ from factorywager.project.survey.files import may_set_defaults, read_source, sho
 from factorywager.project.survey.mode_files import collect_mentions, is_mentioned
 from factorywager.project.survey.scripts.workspaces import list_started_packages
 
-from ..checkout import Checkout
+from ..dotenv.checkout import Checkout
 
 LOAD = "load('.env.production')"
 SUFFIXES = (

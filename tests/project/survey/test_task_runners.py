@@ -12,7 +12,7 @@ from factorywager.project.survey.scripts.modes import find_modes
 from factorywager.project.survey.tasks.outline import read_reachable_text
 from factorywager.project.survey.tasks.task_runners import find_started_tasks
 
-from ..checkout import COMMENT, DJANGO, TEST_DEFAULT, TEST_FILE, Checkout
+from ..dotenv.checkout import COMMENT, DJANGO, TEST_DEFAULT, TEST_FILE, Checkout
 
 _LOADS = "dotenv: [.env]\n"
 _OTHER_TASKS = """\

@@ -8,7 +8,7 @@ from factorywager.errors import ConflictError
 from factorywager.project.dotenv.editing.linking import plan_links
 from harness.command_line import CommandLine
 
-from ..checkout import COMMENT, TEST_FILE, Checkout
+from ..dotenv.checkout import COMMENT, TEST_FILE, Checkout
 
 _RUNNERS = [
     ({"requirements.txt": "honcho==2.0.0"}, False),

@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.project.survey.turbo_config import find_root_config, list_digest_places, list_missing_passes
 
-from ..checkout import Checkout
+from ..dotenv.checkout import Checkout
 
 _HASHES = {"inputs": ["$TURBO_DEFAULT$", ".env*"]}
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.model.home import user_home
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import format_path, get_current_directory, identify_path
-from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.files import read_text, remove_comments
 from factorywager.project.survey.scripts.command_steps import strip_launchers
 from factorywager.project.survey.scripts.package_scripts import find_scripts
 from factorywager.project.survey.scripts.programs import find_runtime, is_tooling
@@ -144,7 +144,7 @@ def _read_texts_with_dotenv(layout: DotenvLayout) -> list[str]:
     from factorywager.project.survey.mode_files import list_sources
 
     paths = list_sources(layout.table.directory, layout.search_root)
-    return [remove_comments(text) for text in map(read_source, paths) if ".env" in text]
+    return [remove_comments(text) for text in map(read_text, paths) if ".env" in text]
 
 
 def _may_load_profile(layout: DotenvLayout, text: str) -> bool:
@@ -225,6 +225,6 @@ def _list_started_scripts(_layout: DotenvLayout, argv: tuple[str, ...]) -> list[
 
 
 def _read_shell_script(path: str) -> str:
-    text = read_source(identify_path(path)) if os.path.isfile(path) else ""
+    text = read_text(identify_path(path)) if os.path.isfile(path) else ""
     is_shell = path.endswith((".sh", ".bash")) or re.match(rf"#!.*\b{_SHELL}\b", text)
     return remove_comments(text) if is_shell else ""

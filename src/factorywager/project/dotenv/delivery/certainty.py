@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from factorywager.project.dotenv.compose import may_use_env_file
 from factorywager.project.survey.files import identify_runner
-from factorywager.project.survey.scripts.programs import is_served_by
 from factorywager.project.survey.scripts.modes import TEST, find_modes, is_loaded_in, is_test_path
+from factorywager.project.survey.scripts.programs import is_served_by
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout

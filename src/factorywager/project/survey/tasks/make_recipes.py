@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
-from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.files import read_text, remove_comments
 
 _FILE_NAMES: Final = ("GNUmakefile", "makefile", "Makefile")  # in the order in which make looks for them
 _RULE: Final = r"(?m)^([^\s=:][^=:\n]*):(?!:?=)([^#\n]*).*\n((?:\t.*\n|\n|(?:ifn?eq|ifn?def|else|endif)\b.*\n)*)"
@@ -32,7 +32,7 @@ def list_recipe_lines(arguments: Sequence[str], directory: str) -> list[str]:
 
 def read_makefile(directory: str) -> str:
     """Return the text of the file that make reads in a folder, without its comments."""
-    texts = (read_source(os.path.join(directory, name)) for name in _FILE_NAMES)
+    texts = (read_text(os.path.join(directory, name)) for name in _FILE_NAMES)
     return remove_comments(next(filter(None, texts), "").replace("\r\n", "\n"))
 
 

@@ -11,7 +11,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from factorywager.project.survey.files import read_source, remove_comments
+from factorywager.project.survey.files import read_text, remove_comments
 
 from .make_recipes import read_makefile
 from .taskfile import locate_taskfile
@@ -27,10 +27,10 @@ def read_reachable_text(argv: Sequence[str], directory: str) -> str | None:
     command = " ".join(argv)
     if not re.fullmatch(r"task(?: \w[\w:-]*)*", command):
         return None
-    text = remove_comments(read_source(locate_taskfile(directory)))
+    text = remove_comments(read_text(locate_taskfile(directory)))
     tasks = re.search(_TASKS, text)
     # A package script or a makefile may call the runners too.
-    callers = read_source(os.path.join(directory, "package.json")) + read_makefile(directory)
+    callers = read_text(os.path.join(directory, "package.json")) + read_makefile(directory)
     if tasks is None or "task" in callers or "just" in callers:
         return None
 

@@ -12,7 +12,7 @@ from fnmatch import fnmatchcase
 from functools import cache
 from typing import Final
 
-from factorywager.project.survey.files import identify_runner, read_source
+from factorywager.project.survey.files import identify_runner, read_text
 from factorywager.project.survey.scripts.package_scripts import find_scripts
 
 from .justfile import read_recipes
@@ -95,7 +95,7 @@ def _locate_file(runner: str, arguments: str, directory: str, caller: str) -> st
 
 
 def _read_file(runner: str, path: str) -> list[Task]:
-    return read_main_taskfile(path) if runner == "task" else read_recipes(path, read_source(path))
+    return read_main_taskfile(path) if runner == "task" else read_recipes(path, read_text(path))
 
 
 def _select_tasks(runner: str, arguments: str, tasks: Sequence[Task]) -> list[Task]:

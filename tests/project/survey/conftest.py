@@ -1,0 +1,3 @@
+from ..dotenv.conftest import shop
+
+__all__ = ["shop"]
