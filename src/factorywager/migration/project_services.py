@@ -6,7 +6,6 @@ manifest.
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections.abc import Iterator, Sequence
@@ -22,13 +21,13 @@ from factorywager.project.migrated.file_records import FileRecord
 from factorywager.project.migrated.journals import find_migrated_service
 from factorywager.project.ownership.guard import find_ownership
 from factorywager.project.ownership.repository_identity import REMOTE_ADDRESS, read_remote_urls
+from factorywager.project.survey.files import read_text
+from factorywager.project.survey.packages import read_package
 from factorywager.records.journal import Journal
-from factorywager.system.files.reading import read_file_text
 from factorywager.system.repositories import find_worktree_root, resolve_git_file
 
 from .importing.finding import find_repository_root
 
-_MAX_BYTES: Final = 1 << 20  # bytes of a package manifest
 _LOCAL_DOMAIN: Final = "local"  # in place of a domain, for a project that is only on this machine
 
 _INVALID_CHARACTERS: Final = re.compile(r"[^a-z0-9_-]+")
@@ -139,8 +138,8 @@ def _list_name_candidates(folder: str, taken_count: int) -> Iterator[list[str]]:
     subfolders = make_relative_path(folder, root).split(os.sep) if folder != root else []
     if remote is not None:
         yield [*reversed(remote["host"].split(".")), *remote["path"].removesuffix(".git").split("/"), *subfolders]
-    for file, read_name in (("pyproject.toml", _read_pyproject_name), ("package.json", _read_package_name)):
-        name = read_name(read_file_text(os.path.join(folder, file), _MAX_BYTES))
+    python_name = _read_pyproject_name(read_text(os.path.join(folder, "pyproject.toml")))
+    for name in (python_name, read_package(folder).name):
         if name:
             yield [_LOCAL_DOMAIN, *name.split("/")]
     yield [_LOCAL_DOMAIN, os.path.basename(root), *subfolders]
@@ -174,13 +173,6 @@ def _read_pyproject_name(text: str) -> str | None:
     except (ValueError, RecursionError):
         return None
     return _get_string(document, "project", "name") or _get_string(document, "tool", "poetry", "name")
-
-
-def _read_package_name(text: str) -> str | None:
-    try:
-        return _get_string(json.loads(text), "name")
-    except (ValueError, RecursionError):
-        return None
 
 
 def _get_string(document: Any, *path: str) -> str | None:

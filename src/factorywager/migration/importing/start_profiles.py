@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from factorywager.migration.starting.folder import TASK_FILES, ProjectFolder
 from factorywager.project.dotenv.syntax.loaders import ANY_MODE, LOADERS
+from factorywager.project.survey.files import (
+    TASK_FILES,
+    read_folder,
+)
 from factorywager.project.survey.scripts.modes import TEST, find_modes, normalize_modes
 
 if TYPE_CHECKING:
@@ -46,7 +49,7 @@ def _is_loaded(file: ImportFile, folders: Iterable[str]) -> bool:
 
     # Vite would load any such file, but only on request, as with `--mode staging`. Otherwise it is another tool's.
     selected = set(_AUTOMATIC_MODES)
-    for folder in map(ProjectFolder, folders):
+    for folder in map(read_folder, folders):
         words = " ".join(map(folder.read_text, TASK_FILES)).split()
         selected |= find_modes(words, {}, folder.path)
     return normalize_modes([file.mode]) <= selected

@@ -15,7 +15,7 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.location import is_within
 from factorywager.system.files.descriptor import is_link
-from factorywager.system.files.reading import convert_to_utf8, decode_file_text, read_regular_file
+from factorywager.system.files.reading import convert_to_utf8, read_file_text, read_regular_file
 
 _NOT_SEARCHED: Final = frozenset(
     {"node_modules", "vendor", "venv", "site-packages", "__pycache__", "dist", "build", "target", "coverage"}
@@ -35,6 +35,14 @@ _SCRIPT_SUFFIXES: Final = (
     ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
 )  # fmt: skip
 YAML_SUFFIXES: Final = (".yaml", ".yml")
+MAKEFILES: Final = ("GNUmakefile", "makefile", "Makefile")
+JUSTFILES: Final = ("justfile", "Justfile", ".justfile")
+# Files that list the commands of a project.
+TASK_FILES: Final = (
+    *("package.json", "Procfile", "Procfile.dev", "Taskfile.yml", "Taskfile.yaml", "pyproject.toml"),
+    *MAKEFILES,
+    *JUSTFILES,
+)
 TEST_WORD: Final = (
     r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
 )
@@ -80,6 +88,14 @@ class Folder(NamedTuple):
         """Return the paths of its files, or of those with a wanted name."""
         prefix = os.path.join(self.path, "")
         return [prefix + name for name in filter(is_wanted, self.files)]
+
+    def has_any(self, *names: str) -> bool:
+        """Whether one of these relative paths leads to a file."""
+        return any(map(os.path.isfile, join_paths(self.path, names)))
+
+    def read_text(self, name: str) -> str:
+        """Return `read_text` of a relative path."""
+        return read_text(os.path.join(self.path, name))
 
     def list_searched_folders(self) -> list[str]:
         """Return the paths of the folders in it that may have the project's own files."""
@@ -152,7 +168,10 @@ class Survey:
         if self._bytes_left <= 0:
             self.is_partial = True
             return b""
-        raw = read_start(path, limit)
+        try:
+            raw = read_regular_file(path, limit)
+        except (OSError, ValueError):  # a path from a Compose file may hold a NUL
+            return b""
         self._bytes_left -= len(raw)
         return convert_to_utf8(raw)
 
@@ -212,17 +231,9 @@ def join_paths(folder: str, names: Iterable[str]) -> tuple[str, ...]:
     return tuple(os.path.normpath(os.path.join(folder, name)) for name in names)
 
 
-def read_start(path: str, limit: int = MAX_FILE_BYTES) -> bytes:
-    """Return the first bytes of a file; none if it is not a readable regular file."""
-    try:
-        return read_regular_file(path, limit)
-    except (OSError, ValueError):  # a path from a Compose file may hold a NUL
-        return b""
-
-
 def read_text(path: str, limit: int = MAX_FILE_BYTES) -> str:
     """The start of a file of code or configuration; empty if it cannot be read."""
-    return decode_file_text(read_start(path, limit))
+    return read_file_text(path, limit)
 
 
 def read_json(path: str) -> Any:
@@ -315,5 +326,5 @@ MAX_ENTRIES: Final = NEARBY.folder_entries
 MAX_FOLDERS: Final = NEARBY.folders
 
 
-def walk_sources(top: str, _: int) -> Iterator[Folder]:
-    return (Folder(path, names, []) for path, names in Survey(top, NEARBY).folders.items())
+def walk_sources(top: str, limit: int | None) -> Iterator[Folder]:
+    return (Folder(path, names, []) for path, names in Survey(top, NEARBY if limit else WHOLE).folders.items())

@@ -16,7 +16,6 @@ from factorywager.migration.init.declaration_drafts import DeclarationDrafts
 from factorywager.migration.init.initial import derive_subproject_service
 from factorywager.migration.project_services import ProjectServices, find_common_folder, is_settings_folder
 from factorywager.migration.selection import find_tool_service
-from factorywager.migration.starting.folder import TASK_FILES
 from factorywager.model.paths import format_path, identify_path
 from factorywager.model.shell import quote_argument
 from factorywager.project import folder_services
@@ -25,6 +24,9 @@ from factorywager.project.dotenv.syntax.profile_names import mentions_deployment
 from factorywager.project.location import is_within, may_have_project
 from factorywager.project.manifest_file import find_manifest_in
 from factorywager.project.outcome import wipe_outcomes
+from factorywager.project.survey.files import (
+    TASK_FILES,
+)
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session

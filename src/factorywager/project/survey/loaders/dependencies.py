@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import json
-import os
 import re
 from collections.abc import Collection, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Final
 
 from factorywager.project.dotenv.syntax.loaders import UNKNOWN
 from factorywager.project.survey.files import Survey, join_paths
+from factorywager.project.survey.packages import PackageManifest
 
 from .code import MODE_FILES, STANDARD_FILES
 from .commands import PROCFILE_RUNNER
@@ -114,12 +113,6 @@ _VARIANTS: Final[Mapping[str, tuple[str, ...]]] = {"python": ("dotenv-values", "
 # A tool's plugin loads the file by itself, whichever library the project's code calls.
 _PLUGIN_NAME: Final = re.compile(r"(?:^|[/-])(?:plugin|serverless|cypress|grunt|gulp)(?:-|$)")
 
-_PYTHON_FILE: Final = re.compile(r"pyproject\.toml|Pipfile|setup\.(?:py|cfg)|[\w.-]*requirements[\w.-]*\.(?:txt|in)")
-_DEPENDENCY_PATTERNS: Final[Mapping[str, tuple[str, str]]] = {
-    "Gemfile": ("ruby", r"""(?m)^[ \t]*gem[ (]+["']([\w-]+)"""),
-    "go.mod": ("go", r"(?m)^(?:require)?[ \t]+(\S+) v\S+$"),
-    "Cargo.toml": ("rust", r"(?m)^(?:\[[\w.-]*dependencies\.)?([\w-]+)(?: *=|\.workspace|\])"),
-}
 _CAVEATS: Final = {
     "honcho": PROCFILE_RUNNER,
     "react-native-config": Caveat(
@@ -128,77 +121,6 @@ _CAVEATS: Final = {
         loss="react-native-config ({evidence}) reads only the file, so the app would not get it",
     ),
 }
-
-
-class PackageManifest(NamedTuple):
-    """One dependency manifest.
-
-    Attributes:
-        folder: the project that it describes.
-        name: the name by which other packages of the repository depend on it.
-        dependencies: the version of each dependency, where it matters; otherwise empty text.
-        scripts: the commands that it defines.
-    """
-
-    path: str
-    folder: str
-    language: str
-    dependencies: Mapping[str, str]
-    name: str = ""
-    scripts: tuple[str, ...] = ()
-
-
-def read_package(survey: Survey, folder: str, name: str) -> PackageManifest | None:
-    """A dependency manifest; ``None`` if the file is something else."""
-    if name in ("package.json", "composer.json"):
-        return _read_json(survey, os.path.join(folder, name))
-    if name in _DEPENDENCY_PATTERNS:
-        path, (language, pattern) = os.path.join(folder, name), _DEPENDENCY_PATTERNS[name]
-        return PackageManifest(path, folder, language, dict.fromkeys(re.findall(pattern, survey.read_text(path)), ""))
-    listed = name.endswith(".txt") and os.path.basename(folder) == "requirements"
-    if listed or _PYTHON_FILE.fullmatch(name):
-        path = os.path.join(folder, name)
-        text = re.sub(r"#.*", "", survey.read_text(path)).lower().replace("_", "-")
-        names = re.findall(r"""(?m)(?:^[ \t]*|["'])([a-z][\w-]*)""", text)
-        return PackageManifest(path, os.path.dirname(folder) if listed else folder, "python", dict.fromkeys(names, ""))
-    return None
-
-
-def _read_json(survey: Survey, path: str) -> PackageManifest:
-    try:
-        document = json.loads(survey.read_bytes(path))
-    except (ValueError, RecursionError):
-        document = None
-
-    def read_table(key: str) -> dict[str, Any]:
-        table = document.get(key) if isinstance(document, dict) else None
-        return table if isinstance(table, dict) else {}
-
-    keys = ("dependencies", "devDependencies", "optionalDependencies", "require", "require-dev")
-    needs = {name: str(version) for key in keys for name, version in read_table(key).items()}
-    commands = [
-        *read_table("scripts").values(),
-        read_table("prisma").get("seed"),
-        read_table("nodemonConfig").get("exec"),
-    ]
-    setup_files = read_table("jest").get("setupFiles")
-    if isinstance(setup_files, list):
-        commands.append(" ".join(map(str, setup_files)))
-    lines: list[object] = []
-    for command in commands:
-        if isinstance(command, list):
-            lines += command
-        else:
-            lines.append(command)
-
-    name = str(document.get("name", "")) if isinstance(document, dict) else ""
-    if isinstance(document, dict) and str(document.get("packageManager")).startswith("bun@"):
-        needs["bun"] = ""
-    language = "node" if path.endswith("package.json") else "php"
-    scripts = tuple(line for line in lines if isinstance(line, str) and len(line) < 2000)
-    return PackageManifest(
-        path=path, folder=os.path.dirname(path), language=language, dependencies=needs, name=name, scripts=scripts
-    )
 
 
 def find_framework_uses(survey: Survey, package: PackageManifest) -> Iterator[LoaderUse]:
@@ -234,7 +156,7 @@ def _find_node_tool_uses(package: PackageManifest, files: list[str]) -> Iterator
         yield _make_use(package, "wrangler", (".dev.vars", ".dev.vars.*"))
     if configured and ".dev.vars" not in files:
         yield _make_use(package, "wrangler", _WITH_LOCAL)
-    if {"bun", "bun-types", "@types/bun"} & needs.keys():
+    if package.manager == "bun" or {"bun", "bun-types", "@types/bun"} & needs.keys():
         yield _make_use(package, "bun", STANDARD_FILES)
 
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Iterator
 from typing import Final
 
 from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, is_example
-from factorywager.project.survey.files import Survey, join_paths
+from factorywager.project.survey.files import Survey, get_table, join_paths, read_json
 
 from .uses import Caveat, LoaderUse
 
@@ -21,10 +20,7 @@ _DEPLOYED: Final = Caveat(
 
 def find_firebase_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
     """Yield a caveat for the files of each source folder in a ``firebase.json``. Only the emulator reads ``.local``."""
-    try:
-        functions = json.loads(survey.read_text(path))["functions"]
-    except (ValueError, KeyError, TypeError, RecursionError):
-        return
+    functions = get_table(read_json(path)).get("functions")
     for codebase in functions if isinstance(functions, list) else [functions]:
         source = codebase.get("source", "functions") if isinstance(codebase, dict) else None
         if not isinstance(source, str):

@@ -15,9 +15,9 @@ from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.location import is_within
 from factorywager.project.survey.files import Survey, join_paths, match_path
+from factorywager.project.survey.packages import PackageManifest
 
 from .code import MODE_FILES, STANDARD_FILES
-from .dependencies import PackageManifest
 from .tools import NX, PARCEL
 from .uses import LoaderUse
 

@@ -9,8 +9,8 @@ from typing import Final
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.survey.files import Survey, join_paths, match_path
+from factorywager.project.survey.packages import PackageManifest
 
-from .dependencies import PackageManifest
 from .tools import Tool
 from .uses import LoaderUse
 

@@ -13,11 +13,12 @@ from factorywager.model.paths import make_relative_path
 from factorywager.project.dotenv.node_shim import can_use_shim
 from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.survey.files import Survey, decode_text, join_paths
+from factorywager.project.survey.packages import PackageManifest, read_any_package
 
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load_dotenv
 from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script, may_be_program
 from .containers import find_compose_uses
-from .dependencies import PackageManifest, find_framework_uses, find_library_uses, read_package
+from .dependencies import find_framework_uses, find_library_uses
 from .firebase import find_firebase_uses
 from .isolating import find_nx_uses, find_parcel_uses
 from .node_options import drops_preload, list_overwriting_files
@@ -39,7 +40,7 @@ def find_uses(survey: Survey) -> list[LoaderUse]:
     packages: list[PackageManifest] = []
     for folder, names in track_search(survey.folders.items()):
         for name in names:
-            if package := read_package(survey, folder, name):
+            if package := read_any_package(survey, folder, name):
                 packages.append(package)
                 for line in package.scripts:
                     uses += find_command_uses(survey, package.path, line, [folder])

@@ -18,9 +18,10 @@ from factorywager.formats.compose import list_values
 from factorywager.formats.structured.yaml_tree import read_documents
 from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines
 from factorywager.project.survey.files import Survey, join_paths, match_path, remove_comments
+from factorywager.project.survey.packages import PackageManifest
 
 from .code import MODE_FILES
-from .dependencies import SERVERLESS_PLUGIN, PackageManifest
+from .dependencies import SERVERLESS_PLUGIN
 from .tools import Tool
 from .uses import Caveat, LoaderUse
 

@@ -19,7 +19,7 @@ from factorywager.project.survey.loaders.commands import (
     locate_dotenv_files,
     may_be_program,
 )
-from factorywager.project.survey.loaders.dependencies import read_package
+from factorywager.project.survey.packages import JSON_MANIFESTS, read_package
 
 from .record import BrokenStart, list_files_below, list_project_files
 
@@ -118,9 +118,8 @@ def _read_commands(survey: Survey, path: str) -> str:
         return survey.read_text(path)
 
     folder, name = os.path.split(path)
-    if name in ("package.json", "composer.json"):
-        package = read_package(survey, folder, name)
-        return "\n".join(package.scripts if package else ())
+    if name in JSON_MANIFESTS:
+        return "\n".join(read_package(folder, name).scripts)
     if name.endswith(("launch.json", "devcontainer.json")):  # see `editors`
         return ""
     if is_script(name) or name.endswith(".rake") or may_be_program(survey, folder, name):

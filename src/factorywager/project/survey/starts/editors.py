@@ -6,12 +6,10 @@ import json
 import os
 import re
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from typing import Any, Final
 
-from factorywager.formats.structured.json_text import blank_comments
 from factorywager.model.settings import SOCKET
-from factorywager.project.survey.files import Survey, join_paths
+from factorywager.project.survey.files import Survey, get_table, join_paths, read_folder, read_json
 from factorywager.project.survey.loaders.commands import ENV_FILE_OPTION, locate_dotenv_files
 from factorywager.stores.container_volumes import is_on_container_volume
 
@@ -48,8 +46,7 @@ def find_editor_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
     """The starts in one file, if it is VS Code's launch file or describes a dev container."""
     folder, name = os.path.split(path)
     if name == "launch.json":
-        document = _read_json(survey, path)
-        configurations = document.get("configurations") if isinstance(document, dict) else None
+        configurations = get_table(read_json(path)).get("configurations")
         for configuration in _list_objects(configurations):
             yield from _find_launch_starts(survey, path, folder.removesuffix(f"{os.sep}.vscode"), configuration)
     elif name in ("devcontainer.json", ".devcontainer.json") and not is_on_container_volume(path):
@@ -57,7 +54,7 @@ def find_editor_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
 
 
 def _find_dev_container_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
-    text = json.dumps(_read_json(survey, path))
+    text = json.dumps(read_json(path))
     if SOCKET.variable in text:
         return
     workspace = os.path.dirname(path).partition(f"{os.sep}.devcontainer")[0]
@@ -77,8 +74,7 @@ def find_jetbrains_starts(survey: Survey, project: str) -> Iterator[BrokenStart]
     """The run configurations of one project.  They are in hidden folders, which the walk skips."""
     paths = [os.path.join(project, ".idea", "workspace.xml")]
     for folder in join_paths(project, _JETBRAINS_FOLDERS):
-        with suppress(OSError):
-            paths += join_paths(folder, sorted(name for name in os.listdir(folder) if name.endswith(".xml")))
+        paths += read_folder(folder).list_files(lambda name: name.endswith(".xml"))
     for path in paths:
         for text in _JETBRAINS_CONFIGURATION.findall(survey.read_text(path)):
             if not _JETBRAINS_NOT_THE_APP.search(text.partition(">")[0]) and not _RUNS_FW.search(text):
@@ -91,7 +87,7 @@ def find_jetbrains_starts(survey: Survey, project: str) -> Iterator[BrokenStart]
 def find_zed_starts(survey: Survey, project: str) -> Iterator[BrokenStart]:
     """The debug configurations of one project, whose keys are those of VS Code.  The walk skips their folder."""
     path = os.path.join(project, ".zed", "debug.json")
-    for configuration in _list_objects(_read_json(survey, path)):
+    for configuration in _list_objects(read_json(path)):
         yield from _find_launch_starts(survey, path, project, configuration)
 
 
@@ -124,10 +120,3 @@ def _describe_start(path: str, *, is_python: bool) -> BrokenStart:
 
 def _list_objects(array: object) -> list[dict[str, Any]]:
     return [element for element in array if isinstance(element, dict)] if isinstance(array, list) else []
-
-
-def _read_json(survey: Survey, path: str) -> object:
-    try:
-        return json.loads(blank_comments(survey.read_text(path)))
-    except (ValueError, RecursionError):  # the editor cannot use it either
-        return None
