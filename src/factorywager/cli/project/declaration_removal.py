@@ -82,13 +82,14 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
     Raises:
         ConflictError: the manifests mention it elsewhere too, or cannot be edited.
     """
-    from factorywager.project.manifest.writing import UneditableManifestError, remove_declaration
+    from factorywager.formats.structured.toml_editing import UneditableTomlError
+    from factorywager.project.manifest.writing import remove_declaration
 
     files = _read_manifests(session, variable)
     file = _find_declaring_file(files, variable, hint=hint)
     try:
         text = remove_declaration(file.text, variable, file.parent_tables)
-    except UneditableManifestError as error:
+    except UneditableTomlError as error:
         raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None
 
     for other in files:  # a scope, a composed value or an override would be left without it

@@ -9,7 +9,13 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError
-from factorywager.formats.structured.toml_editing import UneditableTomlError, delete_value, get_value, insert_items
+from factorywager.formats.structured.toml_editing import (
+    UneditableTomlError,
+    delete_value,
+    get_value,
+    insert_items,
+    parse_document,
+)
 from factorywager.model import __version__
 from factorywager.project.location import resolve_start_directory
 from factorywager.project.manifest import profiles
@@ -167,7 +173,7 @@ def _plan_removal(name: str, place: str, spellings: Sequence[str]) -> RuleChange
 
     text = file.text
     try:
-        for index, item in reversed(list(enumerate(get_value(tree.values, path)))):
+        for index, item in reversed(list(enumerate(get_value(parse_document(text), path)))):
             if item in spellings:
                 text = delete_value(text, (*path, index))
     except UneditableTomlError as error:
