@@ -38,6 +38,7 @@ _HEADLINE: Final = {
     running.IMPORTED_GET: "`fw get` in an imported project with 50 secrets",
     running.IMPORTED_RUN: "`fw run` in that project",
     running.TAB: "TAB for a variable in that project",
+    running.LOAD: "Python's `load()` with 20 secrets",
     running.TIME: "`fw run` with 50 secrets",
     running.MORE: "`fw run` with 200 secrets",
 }

@@ -17,10 +17,11 @@ from readiness import Ready
 from factorywager.addons.bench.launcher import Launcher
 from factorywager.addons.bench.measure import Case, CaseError, SkippedCase
 
-GROUPS = IMPORTED_GET, IMPORTED_RUN, TAB, TIME, MORE, MEMORY = (
+GROUPS = IMPORTED_GET, IMPORTED_RUN, TAB, LOAD, TIME, MORE, MEMORY = (
     "one of an imported project's 50 secrets, from the command line",
     "a program with an imported project's 50 secrets, from the command line",
     "TAB for one of an imported project's 50 secrets, from the command line",
+    "a Python program that loads 20 secrets, from the command line",
     "a program with 50 secrets, from the command line",
     "a program with 200 secrets, from the command line",
     "peak memory of what starts a program",
@@ -60,6 +61,7 @@ def cases(
             yield ready.time(f"library.ready_imported_{word}", group, f"fw {word}, with the daemon", words, directory)
         yield launcher.time(f"library.imported_{word}", group, f"fw {word}", [str(_BIN / "fw"), word, *rest])
     yield _make_tab_case(stack, env, directory)
+    yield from _make_load_cases(stack, env)
 
     for key, who, of, word in (
         ("fnox", "fnox exec", others.fnox, "exec"),
@@ -88,11 +90,29 @@ def _make_tab_case(stack: ExitStack, env: Mapping[str, str], directory: Path) ->
     return case
 
 
-def import_project(directory: Path, size: int, env: Mapping[str, str]) -> None:
-    """Import a python-dotenv project with so many secrets and one setting."""
+def _make_load_cases(stack: ExitStack, env: Mapping[str, str]) -> Iterator[Case]:
+    """A whole process that loads a project's variables: after an import, and in plaintext."""
+    imported, plain = (Path(stack.enter_context(TemporaryDirectory(prefix="fw-loading-"))) for _ in range(2))
+    import_project(imported, 20, env)
+    _write_project(plain, 20)
+    for key, who, directory, code in (
+        ("library.load", "factorywager.load()", imported, "import factorywager; factorywager.load()"),
+        ("dotenv.load", "load_dotenv() (plain text)", plain, "import dotenv; dotenv.load_dotenv()"),
+    ):
+        launcher = Launcher(env, str(directory))
+        stack.callback(launcher.stop)
+        yield launcher.time(key, LOAD, who, [sys.executable, "-c", f"{code}; import os; os.environ['SECRET_19']"])
+
+
+def _write_project(directory: Path, size: int) -> None:
     lines = "".join(f"SECRET_{number}=madeUp{number}Zq8Lm4Vx7Kp2Rt9\n" for number in range(size))
     directory.joinpath(".env").write_text(f"{lines}PORT=3000\n")
     directory.joinpath("app.py").write_text("from dotenv import load_dotenv\nload_dotenv()\n")
+
+
+def import_project(directory: Path, size: int, env: Mapping[str, str]) -> None:
+    """Import a python-dotenv project with so many secrets and one setting."""
+    _write_project(directory, size)
     subprocess.run(  # noqa: S603 - our own argument list
         [_BIN / "fw", "import", "--no-input"], env=dict(env), cwd=directory, capture_output=True, check=True, timeout=60
     )

@@ -353,6 +353,23 @@ def test_get_and_run_load_no_heavy_module_in_a_project_or_team(env: dict[str, st
             assert _among(_imported(_WATCHED + there + code, **env), unwanted - needed) == []
 
 
+@pytest.mark.parametrize("env", ["vault"], indirect=True)
+def test_load_imports_no_heavy_module_and_nothing_that_writes_files(env: dict[str, str], tmp_path: Path) -> None:
+    project = tmp_path / "shop"
+    project.mkdir()
+    (project / ".env").write_text("API_TOKEN=madeUpZq8Lm4Vx7Kp2Rt9\nPORT=3000\nURL='http://localhost:${PORT}'\n")
+    (project / ".env.test").write_text("API_TOKEN=test\n")
+    (project / "app.py").write_text("import dotenv\ndotenv.load_dotenv()\n")
+    there = f"import os; os.chdir({str(project)!r})\n"
+    load = "import factorywager; factorywager.load(); assert os.environ['URL'] == 'http://localhost:3000'"
+    _imported(f"{there}{_command('import', '--yes')}\n{_RUN}", **env)  # which also compiles the manifest
+    _imported(there + load, **env)
+
+    unwanted = DEAR | BUS | CACHE | COMMANDS | FACADES | WRITING_ONLY | {"datetime", "tomllib"}
+    unwanted |= {"factorywager.system.files.writing", "factorywager.detection.tokens"}
+    assert _among(_imported(there + load, **env), unwanted - {"json"}) == []
+
+
 @pytest.mark.parametrize("store", ["keychain", "credential_manager"])
 def test_macos_and_windows_stores_load_no_heavy_module(store: str) -> None:
     imported = _imported(f"{_WATCHED}import factorywager.stores.{store}.store")

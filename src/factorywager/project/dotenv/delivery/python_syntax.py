@@ -20,9 +20,9 @@ def read_templates(text: str) -> dict[str, str]:
 
 def list_templates(text: str) -> list[tuple[str, str]]:
     """Return the name and the unexpanded value of each line, in order. Invalid lines are skipped."""
-    from dotenv.parser import parse_stream
+    from factorywager.formats.python_dotenv import parser
 
-    bindings = parse_stream(io.StringIO(text, newline=None))
+    bindings = parser.parse_stream(io.StringIO(text, newline=None))
     return [
         (line.key, line.value) for line in bindings if line.key and line.value is not None and "\0" not in line.value
     ]
@@ -34,11 +34,11 @@ def expand_template(template: str, look_up: Callable[[str, str], str | None]) ->
     Args:
         look_up: returns a part's value, the given default if it is unset, and ``None`` for such a secret.
     """
-    from dotenv.variables import Variable, parse_variables
+    from factorywager.formats.python_dotenv import variables
 
     texts = []
-    for atom in parse_variables(template):
-        if not isinstance(atom, Variable):
+    for atom in variables.parse_variables(template):
+        if not isinstance(atom, variables.Variable):
             texts.append(atom.resolve({}))
             continue
         value = look_up(atom.name, atom.default or "")
