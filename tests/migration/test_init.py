@@ -260,10 +260,7 @@ def test_symfony_s_default_values_are_not_treated_as_secrets(command: CommandLin
         'DATABASE_URL="postgresql://app:!ChangeMe!@127.0.0.1:5432/app"\nMAILER_DSN=null://null\n'
     )
     (command.directory / ".env.local").write_text("DATABASE_URL=postgresql://app:made-up-1@127.0.0.1/app\n")
-    assert (
-        "To move the secrets in .env.local, run `fw import .env.local`."
-        in command.fw("migrate --declare").err
-    )
+    assert "To move the secrets in .env.local, run `fw import .env.local`." in command.fw("migrate --declare").err
     assert "`fw import .env.local` to move" in command.fw("run -- true", status=3).err
     command.fw("migrate --declare .env.local")
     done = command.fw("run -- printenv DATABASE_URL MAILER_DSN")
