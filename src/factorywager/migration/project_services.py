@@ -61,6 +61,11 @@ class ProjectServices(NamedTuple):
         """The service to propose: the same as the last time."""
         return self.previous or self.derived
 
+    @property
+    def is_local(self) -> bool:
+        """Whether the project has no remote to be named after."""
+        return (self.derived or "").startswith(f"{_LOCAL_DOMAIN}.")
+
     def find_alternative(self, service: str) -> str | None:
         """A service other than this one, to separate the project's values from those of other projects."""
         return next((candidate for candidate in self if candidate not in (None, service)), None)

@@ -17,7 +17,7 @@ from factorywager.errors import ConflictError, FactoryWagerError
 from factorywager.model import __version__
 from factorywager.model.paths import format_path, identify_path, make_relative_path
 
-from .app_search import find_unlisted_manifests
+from .app_search import find_unlisted_manifests, list_sparse_folders
 from .location import has_manifest, is_within
 
 if TYPE_CHECKING:
@@ -57,29 +57,37 @@ def find_apps_below(project: Project) -> list[str]:
     return [folder for folder in find_apps(project) if folder.startswith(below)]
 
 
-def find_original(app: Project) -> str | None:
-    """Return the folder of the app whose service this unlisted one has; ``None`` if it is no copy.
+def find_deleted_apps(project: Project) -> set[str]:
+    """Return the listed folders that were deleted or renamed, unlike those that a sparse checkout lacks."""
+    gone = {folder for folder in project.manifest.members if not os.path.lexists(folder)}
+    return gone and gone - list_sparse_folders(project.root)
 
-    Two listed apps with one service share it on purpose. A renamed app is no copy, because its old folder is gone. If
-    it was copied too, nothing tells the two apart, and each counts as a copy of the other.
+
+def find_copies(apps: Sequence[Project]) -> dict[str, str]:
+    """Return the folders of the copies among all apps of a workspace, each with that of its original.
+
+    A copy is an unlisted app with the service of another. Two listed apps with one service share it on purpose, and a
+    renamed app is no copy, because its old folder is gone. If that was copied too, each counts as a copy of the other.
     """
-    listed = app.manifest.members
-    if not listed or app.directory in listed or any(is_within(folder, app.directory) for folder in listed):
-        return None
+    by_service: dict[str, list[Project]] = {}
+    for app in apps:
+        by_service.setdefault(app.manifest.service, []).append(app)
 
-    # An app without a service of its own uses the root's, like every other such app.
-    service = app.manifest.document["services"][-1]
-    parent = _load(os.path.dirname(app.directory))
-    if parent is None or service in parent.manifest.document["services"]:
-        return None
+    originals = {}
+    for sharing in by_service.values():
+        for app in sharing:
+            others = [other.directory for other in sharing if other.directory != app.directory]
+            if others and _may_be_copy(app):
+                originals[app.directory] = others[0]
+    return originals
 
-    if app.directory in map(identify_path, listed):  # through a link
-        return None
 
-    for other in filter(None, map(_load, filter(has_manifest, find_apps(app)))):
-        if other.directory != app.directory and other.manifest.document["services"][-1] == service:
-            return other.directory
-    return None
+def find_original(app: Project) -> str | None:
+    """Return the folder of the app of which this one is a copy, if it is one; see `find_copies`."""
+    if not _may_be_copy(app):
+        return None
+    others = filter(None, map(_load, filter(has_manifest, find_apps(app))))
+    return find_copies([*others, app]).get(app.directory)
 
 
 def find_copy_error(app: Project) -> ConflictError | None:
@@ -92,6 +100,17 @@ def find_copy_error(app: Project) -> ConflictError | None:
         f"{copy} is a copy of {other}, and still uses that app's secrets",
         hint="run `fw import` to give it its own secrets, with the same values",
     )
+
+
+def _may_be_copy(app: Project) -> bool:
+    """Whether a project is an unlisted app that names a service."""
+    listed = app.manifest.members
+    if not listed or any(is_within(folder, app.directory) for folder in listed):
+        return False
+    if app.directory in map(identify_path, listed):
+        return False
+    parent = _load(os.path.dirname(app.directory))
+    return parent is not None and app.manifest.service not in parent.manifest.document["services"]
 
 
 def _is_app(project: Project, folder: str, missing: Collection[str]) -> bool:

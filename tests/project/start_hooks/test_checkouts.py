@@ -107,6 +107,21 @@ def test_is_own_project_ignores_the_record_of_a_deleted_folder() -> None:
     assert not is_own_project(load("shop"))
 
 
+@pytest.mark.parametrize("is_left", [False, True])
+@pytest.mark.parametrize("folder", ["shop", "shop/backend", "shop/web"])
+def test_is_own_project_follows_a_renamed_app(folder: str, is_left: bool) -> None:
+    create("shop=shop shop/api=api shop/web=web", records="shop=shop shop/api=api shop/web=web")
+    os.rename(locate("shop/api"), Path.home() / "shop/backend")
+    if is_left:  # a pull leaves the ignored files
+        Path(locate("shop/api"), ".env").touch()
+    assert is_own_project(load(folder))
+
+
+def test_an_unlisted_app_with_an_unknown_service_gets_no_secrets_and_stops_no_other_app() -> None:
+    create(f"{_MONOREPO} shop/new=blog", records=_MONOREPO)
+    assert [is_own_project(load(folder)) for folder in ("shop", "shop/new", "shop/api")] == [False, False, True]
+
+
 @pytest.mark.parametrize("folder", ["shop", "shop/api"])
 def test_setup_records_the_repository_root_and_its_apps(folder: str) -> None:
     create("shop=shop shop/api=api")

@@ -92,7 +92,9 @@ def draft_manifest(
         drafts.add_value_file(source, example=False)
     _infer_stored_types(session, drafts)
     drafts.set_entries(entries or {})
-    subproject_service = None if parent_manifest is None else derive_subproject_service(parent_manifest, directory)
+    subproject_service = (
+        None if parent_manifest is None else derive_subproject_service(parent_manifest.service, directory)
+    )
     service = (
         service
         or options.service

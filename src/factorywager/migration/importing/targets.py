@@ -118,12 +118,17 @@ def _list_imported_paths(project: Project) -> set[str]:
 
 
 def find_target(
-    folder: str, sources: Sequence[ValueFile], services: ServiceDefaults, taken: Collection[str]
+    folder: str,
+    sources: Sequence[ValueFile],
+    services: ServiceDefaults,
+    taken: Collection[str],
+    root: ImportTarget | None = None,
 ) -> ImportTarget:
     """The target of a folder.
 
     Args:
         taken: the services of the other folders of this import.
+        root: the one that lists the folder as its app.
 
     Raises:
         ConflictError: the user named a service, and the manifest has another one.
@@ -132,7 +137,8 @@ def find_target(
     if project is not None:
         project.require_checked_out()
     if file is None or project is None:
-        return ImportTarget(folder, _choose_service(folder, sources, project, services, taken), project, None, {})
+        service = _choose_service(folder, sources, project, services, taken, root)
+        return ImportTarget(folder, service, project, None, {})
     import tomllib
 
     written = tomllib.loads(file.text)
@@ -158,6 +164,7 @@ def _choose_service(
     parent_project: Project | None,
     services: ServiceDefaults,
     taken: Collection[str],
+    root: ImportTarget | None,
 ) -> str:
     known = ProjectServices.for_files([os.path.join(folder, ".env")], services.journals)
     service = services.default
@@ -168,12 +175,8 @@ def _choose_service(
                 drafts.add_value_file(source, example=False)
         service = drafts.guess_service() or known.preferred or service
         if service in (known.derived, services.default):
-            subproject_service = (
-                derive_subproject_service(parent_project.manifest, folder)
-                if parent_project and can_manifest_cover(parent_project.directory, folder)
-                else None
-            )
-            service = subproject_service or known.derived or services.default
+            above = _find_service_above(folder, parent_project, root, known)
+            service = (above and derive_subproject_service(above, folder)) or known.derived or services.default
 
     others = {
         *taken,
@@ -186,6 +189,18 @@ def _choose_service(
     while service in others:
         service = f"{service}.{parts.pop(0) or 'app'}"
     return service
+
+
+def _find_service_above(
+    folder: str, parent_project: Project | None, root: ImportTarget | None, known: ProjectServices
+) -> str | None:
+    """The service that an app's begins with; ``None`` if the app is named after its remote or itself."""
+    if parent_project is not None and can_manifest_cover(parent_project.directory, folder):
+        return parent_project.manifest.service
+    # A package's name, as in `local.api`, is that of many other repositories' apps too.
+    if root is not None and known.is_local and known.previous is None and can_manifest_cover(root.folder, folder):
+        return root.service
+    return None
 
 
 def _list_members(project: Project, excluded: str) -> list[str]:

@@ -6,7 +6,7 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from factorywager.errors import ConflictError
 from factorywager.formats.structured.toml_writing import format_toml_key, format_toml_value
@@ -18,9 +18,6 @@ from factorywager.project.manifest_file import find_manifest_in, reject_other_br
 from factorywager.stores.team.file import TEAM_FILE_NAME as TEAM_FILE
 
 from .declaration_drafts import DeclarationDrafts, list_dotenv_sources
-
-if TYPE_CHECKING:
-    from factorywager.project.manifest.compiled import Manifest
 
 _HEAD: Final = """\
 # Declares the environment variables that this project needs. It contains no secret values, so commit it.
@@ -130,10 +127,10 @@ def reject_existing_manifest(directory: str) -> None:
         )
 
 
-def derive_subproject_service(above: Manifest, directory: str) -> str | None:
+def derive_subproject_service(above: str, directory: str) -> str | None:
     """Return a service for a subproject, which keeps its entries apart from those of other subprojects."""
     part = _INVALID_CHARACTERS.sub("-", os.path.basename(directory).lower()).strip("-")
-    return f"{above.service}.{part}" if part else None
+    return f"{above}.{part}" if part else None
 
 
 def build_initial_manifest(

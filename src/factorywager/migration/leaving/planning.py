@@ -26,6 +26,7 @@ from factorywager.migration.write_back import (
 from factorywager.model import Ref, Secret
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import list_disabled
+from factorywager.project.location import is_within
 from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.system.files.reading import decode_losslessly
 
@@ -179,6 +180,9 @@ class LeavingPlanner:
         """With ``force``, the recorded files as their latest imports left them."""
         contents = {}
         for imported in reversed(self._imports):
+            # A deleted app needs no file. Its entries are in none, so they are kept and listed.
+            if self._is_of_deleted_app(imported):
+                continue
             is_gone = imported.original is not None and not os.path.exists(imported.path)
             if self._force and os.path.isdir(os.path.dirname(imported.path)):
                 if (edited := imported.rebuild_edited()) is not None:
@@ -186,6 +190,15 @@ class LeavingPlanner:
             elif is_gone and not self._stored.keys().isdisjoint(imported.entries):
                 raise build_missing_error(imported.record, imported.run)
         return contents
+
+    def _is_of_deleted_app(self, imported: ImportedFile) -> bool:
+        """Whether a recorded file is gone, and no folder of a workspace has its service and this path any more."""
+        checkout = self._checkout
+        is_workspace = any(project is not None and project.manifest.members for project in checkout.projects.values())
+        if not is_workspace or os.path.exists(imported.path):
+            return False
+        folder = checkout.find_service_folder(imported.record.service)
+        return folder is None or not is_within(imported.path, folder)
 
     def _read_files(
         self, named: Sequence[str], contents: Mapping[str, bytes | None]

@@ -80,6 +80,8 @@ class ServiceGuard:
         # A command such as `fw scan` works on the whole store, in whichever project it is started.
         if caller.command in _STORE_COMMANDS:
             return (yield from call_next())
+        if verb.writes:
+            self._reject_copy(service)
         store = yield from context.get_store()
         if not self.protects(store.name):
             return (yield from call_next())
@@ -172,6 +174,17 @@ class ServiceGuard:
         if base == DEFAULT_SERVICE:
             return not self._is_clone
         return not base.startswith(BUILT_IN_PREFIX) or base.startswith(DEMO_SERVICE)
+
+    def _reject_copy(self, service: str) -> None:
+        """A copied app reads its original's secrets, but changes them in no store. `run` may still cache a value."""
+        manifest = self.project.manifest
+        base, _, profile = service.rpartition("/")
+        is_own = service == manifest.service or (base == manifest.service and profile in self.project.profiles)
+        if is_own and manifest.members:
+            from factorywager.project.workspace import find_copy_error
+
+            if error := find_copy_error(self.project):
+                raise error
 
     def _find_ownership(self, service: str) -> Ownership:
         base = strip_profile(service)

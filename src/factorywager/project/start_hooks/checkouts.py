@@ -56,7 +56,7 @@ def is_in_own_checkout(directory: str) -> bool:
 
 def is_own_project(project: Project) -> bool:
     """Whether the manifests name the services on record, so that a changed one cannot reach other secrets."""
-    members = project.list_apps()
+    members = project.list_member_folders()
     submodules = [member for member in members if find_worktree_root(member) == member]
     records: dict[str, set[str]] = {}
     for directory in (project.directory, *submodules):
@@ -76,9 +76,16 @@ def _matches_records(project: Project, records: dict[str, set[str]]) -> bool:
         return False
     if top not in recorded and not any(service.startswith(f"{top}.") for service in below):
         return False
-    if not all(service in recorded or service.startswith(f"{top}.") for service in apps):
+    unknown = {service for service in apps if service not in recorded and not service.startswith(f"{top}.")}
+    if unknown and not unknown <= list_former_services(project.root):
         return False
     return not ServiceGuard(project, allowed=lambda: False).list_foreign_services()
+
+
+def list_former_services(root: str) -> set[str]:
+    """The services on record for a workspace's folders that are gone, such as a renamed or deleted app's."""
+    records = (record for kind in (MIGRATED, SET_UP) for record in list_folder_services(root, kind, own=True))
+    return {service for folder, service in records if not os.path.isdir(folder)}
 
 
 def _list_records(directory: str) -> Iterator[tuple[str, str]]:

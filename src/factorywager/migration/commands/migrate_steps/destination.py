@@ -145,7 +145,9 @@ def _find_declared_destination(
     base = referenced or services.preferred or shared
     # Teammates get the manifest too, and their shared service has other entries. So prefer one of the project's own.
     if base in (services.derived, shared):
-        subproject_service = None if parent_manifest is None else derive_subproject_service(parent_manifest, folder)
+        subproject_service = (
+            None if parent_manifest is None else derive_subproject_service(parent_manifest.service, folder)
+        )
         base = subproject_service or services.derived or shared
     return _use_folder_service(session, base, services, folder, cwd, profile=profile)
 

@@ -18,9 +18,12 @@ from factorywager.migration.undo_entries import DryRunState, UndoneItem
 from factorywager.migration.undo_files import read_files
 from factorywager.model import Ref
 from factorywager.model.paths import format_path, identify_path
-from factorywager.project.location import MANIFEST_NAME
+from factorywager.project.location import MANIFEST_NAME, PYPROJECT
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.ownership.guard import find_ownership
+from factorywager.project.start_hooks.checkouts import list_former_services
 from factorywager.project.start_hooks.python_hooks import list_python_hooks
+from factorywager.project.workspace import find_original
 from factorywager.records.deletions import record_released
 from factorywager.system.files.exchange import Permissions
 
@@ -84,6 +87,10 @@ def _plan_files(
 ) -> LeavingPlanner:
     """Return a planner that has the new content of each file. Nothing is written yet."""
     imports = [file for journal in scope.chosen for file in session.run(scope.migrations.read_imported_files(journal))]
+    # The values that a copied app has got are recorded with its manifest, which never had them.
+    imports = [
+        file for file in imports if os.path.basename(file.path) not in (MANIFEST_NAME, PYPROJECT) or file.original
+    ]
     planner = LeavingPlanner(
         session.operations, scope.checkout, imports, values, service=options.service, force=options.force
     )
@@ -188,9 +195,20 @@ def _list_entries(session: Session, checkout: Checkout) -> list[Ref]:
     services = {
         project.manifest.services[0] + ("" if profile == DEFAULT_PROFILE else f"/{profile}")
         for project in filter(None, map(checkout.projects.get, checkout.own_folders))
+        if find_original(project) is None
         for profile in project.profiles
     }
-    return list_stored_entries(session, services)
+    return list_stored_entries(session, services | _list_services_of_deleted_apps(checkout))
+
+
+def _list_services_of_deleted_apps(checkout: Checkout) -> set[str]:
+    root = checkout.projects.get(checkout.folder)
+    if root is None or not root.manifest.members:
+        return set()
+    former = list_former_services(checkout.folder)
+    deleted = [service for service in former if checkout.find_service_folder(service) is None]
+    own = [service for service in deleted if find_ownership(root.root, service).relation != "foreign"]
+    return {*own, *(f"{service}/{profile}" for service in own for profile in root.profiles)}
 
 
 def _add_remaining(

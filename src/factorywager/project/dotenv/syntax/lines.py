@@ -154,6 +154,16 @@ def make_reference(name: str, *, turbo: bool, shadowed: bool = False, guarded: b
     return f"${{{variable}}}{GUARD if guarded else ''}"
 
 
+def renew_references(text: str) -> str:
+    """A file's text in which each reference has a new suffix, also where it is commented out."""
+    suffixes: dict[str, str] = {}
+
+    def renew(match: re.Match[str]) -> str:
+        return match[1] + suffixes.setdefault(match[2], os.urandom(4).hex().upper()) + "}"
+
+    return re.sub(rf"(\$\{{(?:{_TURBO_PREFIX}|{_PREFIX})\w+_)([0-9A-F]{{8}})\}}", renew, text)
+
+
 def get_reference_variable(reference: str) -> str:
     """The variable that holds the value, in a text from `make_reference`."""
     return reference.removesuffix(GUARD)[2:-1]

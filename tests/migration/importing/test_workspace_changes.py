@@ -1,0 +1,290 @@
+"""`import` and its undo, after a workspace's apps were copied, renamed or deleted."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+import factorywager
+from factorywager.errors import ConflictError
+from factorywager.flow.blocking import run
+from factorywager.middleware.stack import Unlocker
+from factorywager.migration.migrations import Migrator
+from factorywager.model import Ref
+from factorywager.model.secret import is_protected
+from factorywager.operations import Operations
+from factorywager.stores.vault.store import VaultStore
+from harness.colleagues import Colleague
+from harness.in_process import InProcess, fw
+from harness.protection import make_unlocker, protect, reveal
+from harness.workspace_team import enter, import_workspace, invite_bob, read_app
+
+from .workshop import NEXT, read, read_manifest, write
+
+API, WEB, LIVE, NEW = "api7Qx2Lm9Rt4KpZ", "web5Nw8Hs3Jc6VbY", "live2Gd6Tf1Mq9XsW", "new8Kc4Bv7Hn3PzU"
+FILES = {
+    "apps/api/.env": f"API_TOKEN={API}\n",
+    "apps/web/.env": f"API_TOKEN={WEB}\n",
+    "apps/web/.env.production": f"API_TOKEN={LIVE}\n",
+}
+PACKAGES = {
+    "package.json": '{"name": "shop", "workspaces": ["apps/*"], "scripts": {"dev": "npm run dev --workspaces"}}',
+    "apps/api/package.json": '{"name": "api", "scripts": {"dev": "node ."}, "dependencies": {"dotenv": "17"}}',
+    "apps/web/package.json": NEXT["package.json"],
+}
+
+
+class Workspace(InProcess):
+    """A workspace outside of git, whose root is the current directory."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+
+    def fw_in(self, app: str, line: str, stdin: str = "", status: int = 0) -> str:
+        os.chdir(self.directory / "apps" / app)
+        try:
+            done = fw(line, stdin=stdin, status=status)
+        finally:
+            os.chdir(self.directory)
+        return done.unwrapped if status else done.text.strip()
+
+    def read_files(self) -> dict[Path, bytes]:
+        return {path: path.read_bytes() for path in self.directory.rglob("*") if path.is_file()}
+
+
+@pytest.fixture
+def plaintext(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Workspace:
+    shop = Workspace(tmp_path.resolve() / "shop")
+    write(shop, PACKAGES | FILES)
+    monkeypatch.chdir(shop.directory)
+    return shop
+
+
+@pytest.fixture
+def imported(plaintext: Workspace) -> Workspace:
+    fw("import", *FILES)
+    return plaintext
+
+
+@pytest.fixture
+def copied(imported: Workspace) -> Workspace:
+    shutil.copytree("apps/web", "apps/admin")
+    return imported
+
+
+def list_entries() -> list[str]:
+    return sorted(f"{info.service}/{info.name}" for info in run(Operations(open_vault()).list()))
+
+
+def open_vault() -> VaultStore:
+    return VaultStore(os.environ["FACTORYWAGER_HOME"])
+
+
+def test_the_first_import_names_the_apps_after_the_root(imported: Workspace) -> None:
+    assert read_manifest(imported, "apps/api")["project"]["service"] == "local.shop.api"
+
+
+def test_the_root_gets_the_profiles_of_its_apps(imported: Workspace) -> None:
+    assert read_manifest(imported)["profiles"] == {"production": {"inherits": ["default"]}}
+
+
+@pytest.mark.parametrize("inherits", [True, False])
+def test_an_older_root_gets_a_profile_unless_an_app_would_inherit_through_it(
+    imported: Workspace, inherits: bool
+) -> None:
+    write(imported, {"factorywager.toml": read(imported, "factorywager.toml").partition("[profiles")[0]})
+    if not inherits:
+        manifest = Path("apps/web/factorywager.toml")
+        manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
+    fw("import")
+    assert ("profiles" in read_manifest(imported)) == inherits
+
+
+def test_the_recommended_command_starts_the_apps_without_secrets_too(plaintext: Workspace) -> None:
+    write(plaintext, {"apps/api/.env": "PORT=80\n"})
+    assert "Start your app: fw run -- npm run dev" in fw("import").unwrapped
+
+
+def test_a_deliberate_null_is_no_secret_to_fill_in(plaintext: Workspace) -> None:
+    write(plaintext, {"apps/api/.env": f"API_TOKEN={API}\nREDIS_PASSWORD=null\n"})
+    assert "Fill in" not in fw("import").unwrapped
+
+
+def test_import_lists_a_renamed_app_under_its_new_name(imported: Workspace) -> None:
+    os.rename("apps/api", "apps/backend")
+    fw("import")
+    assert read_manifest(imported)["project"]["members"] == ["apps/web", "apps/backend"]
+    assert imported.fw_in("backend", "get API_TOKEN") == API
+
+
+@pytest.mark.parametrize("line", ["set API_TOKEN", "set API_TOKEN --profile production", "delete API_TOKEN --yes"])
+def test_a_copy_cannot_change_its_original(copied: Workspace, line: str) -> None:
+    assert "apps/admin is a copy of apps/web" in copied.fw_in("admin", line, NEW, status=12)
+    assert copied.fw_in("web", "get API_TOKEN") == WEB
+
+
+def test_a_copy_reads_and_its_original_writes(copied: Workspace) -> None:
+    copied.fw_in("web", "set API_TOKEN", NEW)
+    assert copied.fw_in("admin", "get API_TOKEN") == NEW
+
+
+def test_the_library_generates_nothing_in_the_service_of_a_copy(copied: Workspace) -> None:
+    with Path("apps/admin/factorywager.toml").open("a") as manifest:
+        manifest.write('[secrets.SESSION_KEY]\ngenerate = { kind = "hex" }\n')
+    before = list_entries()
+    os.chdir("apps/admin")
+    with pytest.raises(ConflictError, match="is a copy"):
+        factorywager.load(mint=True)
+    assert list_entries() == before
+
+
+@pytest.mark.parametrize("folder", ["admin", ".."])
+def test_import_gives_a_copy_its_own_values_in_every_profile(copied: Workspace, folder: str) -> None:
+    copied.fw_in(folder, "import")
+    assert copied.fw_in("admin", "get API_TOKEN") == WEB
+    copied.fw_in("admin", "set API_TOKEN", NEW)
+    assert copied.fw_in("web", "get API_TOKEN") == WEB
+    assert copied.fw_in("admin", "get API_TOKEN --profile production") == LIVE
+    assert read(copied, "apps/admin/.env") != read(copied, "apps/web/.env")
+    assert read_manifest(copied)["project"]["members"] == ["apps/api", "apps/web", "apps/admin"]
+
+
+def test_importing_another_app_does_not_list_a_copy(copied: Workspace) -> None:
+    copied.fw_in("api", "import")
+    copied.fw_in("admin", "set API_TOKEN", NEW, status=12)
+
+
+def test_a_copy_with_its_own_value_is_imported_without_force(copied: Workspace) -> None:
+    write(copied, {"apps/admin/.env": f"API_TOKEN={NEW}\n"})
+    fw("import --dry-run")
+    fw("import")
+    assert copied.fw_in("admin", "get API_TOKEN") == NEW
+    assert copied.fw_in("web", "get API_TOKEN") == WEB
+    assert copied.fw_in("admin", "get API_TOKEN --profile production") == LIVE
+
+
+def test_a_renamed_app_and_its_copy_are_separated(imported: Workspace) -> None:
+    os.rename("apps/api", "apps/backend")
+    shutil.copytree("apps/backend", "apps/worker")
+    os.utime("apps/backend/factorywager.toml", (0, 0))
+    fw("import")
+    services = [read_manifest(imported, f"apps/{app}")["project"]["service"] for app in ("backend", "worker")]
+    assert services == ["local.shop.api", "local.shop.worker"]
+
+
+@pytest.mark.parametrize("lines", [["import --dry-run"], ["import", "import --undo"]])
+def test_a_dry_run_or_an_undo_leaves_a_copy_as_it_was(copied: Workspace, lines: list[str]) -> None:
+    before = copied.read_files(), list_entries()
+    outputs = [fw(line).unwrapped for line in lines]
+    assert "apps/admin its own service, local.shop.admin, with copies of 2 secrets of apps/web" in outputs[0]
+    assert (copied.read_files(), list_entries()) == before
+
+
+@pytest.mark.parametrize("finished", range(4))
+def test_an_interrupted_separation_is_finished_by_the_same_command(copied: Workspace, finished: int) -> None:
+    migrate, calls = Migrator.migrate, iter(range(finished))
+
+    def interrupt(*arguments, **keywords):
+        if next(calls, None) is None:
+            raise KeyboardInterrupt
+        return migrate(*arguments, **keywords)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Migrator, "migrate", interrupt)
+        fw("import", status=130)
+    assert copied.fw_in("admin", "get API_TOKEN --profile production") == LIVE
+    fw("import")
+    assert fw("get api-token --service local.shop.admin/production").text.strip() == LIVE
+
+
+def test_a_copy_does_not_take_over_the_secrets_of_a_deleted_app(copied: Workspace) -> None:
+    fw("set api-token --service local.shop.admin", stdin=NEW)
+    fw("import")
+    assert fw("get api-token --service local.shop.admin").text.strip() == NEW
+    assert copied.fw_in("admin", "get API_TOKEN") == WEB
+
+
+def test_a_protected_value_is_copied_only_when_unlocked_and_stays_protected(
+    copied: Workspace, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    protect(open_vault(), "local.shop.web/production", "api-token", LIVE)
+    before = copied.read_files(), list_entries()
+    fw("import", status=5)
+    assert (copied.read_files(), list_entries()) == before
+
+    unlocker: Unlocker = make_unlocker()
+    monkeypatch.setattr("factorywager.cli.session.Session.unlocker", unlocker)
+    monkeypatch.setattr("factorywager.cli.session.Session.allow_protected", lambda *_: None)
+    fw("import")
+    assert is_protected(run(Operations(open_vault()).stored().require(Ref("local.shop.admin/production", "api-token"))))
+    assert reveal(open_vault(), "local.shop.admin/production", "api-token") == LIVE
+
+
+@pytest.mark.parametrize("lines", [[], ["import"]])
+def test_undo_all_fills_the_files_of_a_copy_and_of_its_original(copied: Workspace, lines: list[str]) -> None:
+    for line in (*lines, "import --undo --all"):
+        fw(line)
+    for app in ("web", "admin"):
+        assert read(copied, f"apps/{app}/.env") == FILES["apps/web/.env"]
+        assert read(copied, f"apps/{app}/.env.production") == FILES["apps/web/.env.production"]
+
+
+def test_undo_all_in_a_copy_does_not_advise_deleting_the_original_s_secrets(copied: Workspace) -> None:
+    assert "delete" not in copied.fw_in("admin", "import --undo --all")
+
+
+@pytest.mark.parametrize("new", ["apps/backend", "backend"])
+def test_undo_all_writes_a_moved_app_where_it_is_now(imported: Workspace, new: str) -> None:
+    os.rename("apps/api", new)
+    fw("import --undo --all")
+    assert read(imported, f"{new}/.env") == FILES["apps/api/.env"]
+    assert list_entries() == []
+
+
+def test_undo_all_lists_and_keeps_the_secrets_of_a_deleted_app(imported: Workspace) -> None:
+    fw("set later --service local.shop.api", stdin=NEW)
+    shutil.rmtree("apps/api")
+    output = fw("import --undo --all").unwrapped
+    assert "stored value of later, api-token. To read it: fw get later --service local.shop.api" in output
+    assert fw("get api-token --service local.shop.api").text.strip() == API
+    assert read(imported, "apps/web/.env") == FILES["apps/web/.env"]
+
+
+def test_undo_all_still_stops_if_an_app_has_only_lost_its_file(imported: Workspace) -> None:
+    os.remove("apps/api/.env")
+    assert "no longer exists" in fw("import --undo --all", status=12).err
+
+
+@pytest.fixture
+def team(tmp_path: Path) -> tuple[Colleague, Colleague]:
+    alice = import_workspace(Colleague(tmp_path, "alice"), FILES)
+    alice.fw("team init alice")
+    enter(alice, "web").fw("team push API_TOKEN")
+    enter(alice, "web").fw("team push API_TOKEN --profile production")
+    return alice, invite_bob(alice)
+
+
+@pytest.mark.external
+def test_a_teammate_s_copy_gets_the_team_s_values_and_shares_nothing(team: tuple[Colleague, Colleague]) -> None:
+    _, bob = team
+    shutil.copytree(bob.directory / "apps/web", bob.directory / "apps/admin")
+    before = bob.read_files()["factorywager.team"]
+    enter(bob, "admin").fw("set API_TOKEN --store team", stdin=NEW, status=12)
+    bob.fw("import")
+    assert read_app(bob, "admin", "API_TOKEN") == WEB
+    assert read_app(bob, "admin", "API_TOKEN", "--profile production") == LIVE
+    assert bob.read_files()["factorywager.team"] == before
+
+
+@pytest.mark.external
+def test_an_outsider_s_copy_has_no_value_in_a_restricted_profile(team: tuple[Colleague, Colleague]) -> None:
+    alice, bob = team
+    alice.fw("team restrict production alice")
+    alice.share()
+    bob.git("pull -q origin main")
+    shutil.copytree(bob.directory / "apps/web", bob.directory / "apps/admin")
+    assert "one of its members must store API_TOKEN" in bob.fw("import").unwrapped
+    bob.fw("get api-token --service local.shop.admin/production", status=3)
