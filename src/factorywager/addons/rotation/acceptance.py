@@ -29,12 +29,12 @@ def wait_for_answer(driver: Driver, value: Secret, *, wanted: bool) -> Flow[bool
     return accepted
 
 
-def check_new_values(operations: Operations, service: str, values: Mapping[str, Secret]) -> Flow[None]:
+def check_new_values(operations: Operations, values: Mapping[Ref, Secret]) -> Flow[None]:
     """Reject values that the store cannot hold, before the target depends on them.
 
     Raises:
         TooLongError: there is one.
     """
     hint = "move the secret to a store without this limit, then rotate it: `fw secret move NAME --to-store vault`"
-    entries = [PlannedEntry(f"the new value of {name}", Ref(service, name), value) for name, value in values.items()]
+    entries = [PlannedEntry(f"the new value of {ref.name}", ref, value) for ref, value in values.items()]
     return require_within_limits(operations, entries, lambda *_: hint)

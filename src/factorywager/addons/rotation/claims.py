@@ -50,9 +50,8 @@ class RotationClaims:
         self._writer = writer
         self._identity = journal.identity
         self._force = force
-        service, names = journal.items[0].service, journal.items[0].names
-        shared = names if operations.name in _SHARED_STORES else ()
-        self._refs = [Ref(ROTATIONS_SERVICE, f"{service}/{name}") for name in shared]
+        shared = journal.items[0].refs if operations.name in _SHARED_STORES else ()
+        self._refs = [Ref(ROTATIONS_SERVICE, f"{service}/{name}") for service, name in shared]
 
     def take(self) -> Flow[None]:
         """Claim the entries, unless this rotation has already claimed them.

@@ -74,6 +74,31 @@ def strip_profile(service: str) -> str:
     return service.rpartition("/")[0]
 
 
+def group_by_service(refs: Iterable[Ref]) -> dict[str, list[str]]:
+    """Return the names of these entries, because a store reads and writes one service at a time."""
+    names: dict[str, list[str]] = {}
+    for ref in refs:
+        names.setdefault(ref.service, []).append(ref.name)
+    return names
+
+
+def read_stored(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret]]:
+    """Return the values of those entries that exist."""
+    stored = {}
+    for service, names in group_by_service(refs).items():
+        values = yield from operations.get_many(service, names)
+        stored |= {Ref(service, name): value for name, value in values.items()}
+    return stored
+
+
+def list_protected(operations: Operations, refs: Iterable[Ref]) -> Flow[list[Ref]]:
+    """Return those of the entries that are protected."""
+    protected = []
+    for service, names in group_by_service(refs).items():
+        protected += [Ref(service, name) for name in (yield from operations.find_protected(service, names))]
+    return protected
+
+
 def read_text_values(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
     """The values of a service's entries, or of all services' entries, that are text. Never prompts."""
     services = {service}

@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 class Mirror(Protocol):
     """A rotation invalidates the old value, so writing the copies is one of its steps, and is resumed with it."""
 
-    def prepare(self, refs: Sequence[Ref]) -> Flow[dict[str, Secret]]:
+    def prepare(self, refs: Sequence[Ref]) -> Flow[dict[Ref, Secret]]:
         """Before the target is changed, check that these entries are current and that their copies can be written.
 
         Returns:
-            By name, the current values of the outdated entries that a dry run has left as they are.
+            The current values of the outdated or missing entries that a dry run has left as they are.
 
         Raises:
             ConflictError: the rotation must not go on.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Iterable, Mapping
 from contextlib import closing, suppress
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from factorywager.errors import ConflictError, FactoryWagerError
 from factorywager.model import Ref
 from factorywager.model.ref import format_ref_arguments
+from factorywager.model.reference import format_reference, is_reference, parse
 from factorywager.model.stored_format import StoredFormat
 from factorywager.records.journal import Codec, Journal, Stage
 from factorywager.records.reader import JournalKind, JournalReader
@@ -38,7 +39,7 @@ class RotationRecord(NamedTuple):
     """A credential, the entries that hold it, and how far its rotation is.
 
     Attributes:
-        names: the entries; the first one has the value that the driver knows.
+        names: the entries, as `name_entries` returns them; the first one has the value that the driver knows.
         driver: its name.
         options: the target's settings, never a value.
         directory: where relative paths among these begin.
@@ -68,7 +69,11 @@ class RotationRecord(NamedTuple):
     @property
     def refs(self) -> list[Ref]:
         """All entries that it changes."""
-        return [Ref(self.service, name) for name in self.names]
+        return [self.ref, *locate_entries(self.service, self.names[1:])]
+
+    def changes_any(self, services: Container[str | None]) -> bool:
+        """Whether one of its entries is in one of these services."""
+        return any(ref.service in services for ref in self.refs)
 
     def command(self, option: str) -> str:
         """Return the `fw rotate` command with this option. It includes the entry, so it works in any directory."""
@@ -127,6 +132,19 @@ class RotationRecord(NamedTuple):
         return self.leaked or self.refused
 
 
+def name_entries(service: str, refs: Iterable[Ref]) -> tuple[str, ...]:
+    """Return the names of a rotation's entries, with a reference for each one in another service, such as an app's.
+
+    Earlier releases find no entry under such a name, and stop without a change.
+    """
+    return tuple(ref.name if ref.service == service else format_reference(ref) for ref in dict.fromkeys(refs))
+
+
+def locate_entries(service: str, names: Iterable[str]) -> list[Ref]:
+    """Return the entries that `name_entries` has named."""
+    return [parse(name).ref if is_reference(name) else Ref(service, name) for name in names]
+
+
 def _decode(document: dict[str, Any]) -> RotationRecord:
     return RotationRecord(**document | {"names": tuple(document["names"]), "state": RotationState(document["state"])})
 
@@ -135,8 +153,7 @@ FORMAT: Final = StoredFormat("the rotation record", 1)
 
 
 def _list_states(journal: Journal[RotationRecord]) -> dict[Ref, str]:
-    record = journal.items[0]
-    return {Ref(record.service, name): describe_state(journal) for name in record.names}
+    return dict.fromkeys(journal.items[0].refs, describe_state(journal))
 
 
 JOURNAL_KIND: Final = JournalKind(

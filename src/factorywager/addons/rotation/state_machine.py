@@ -21,6 +21,7 @@ from factorywager.records.journal import Journal, Stage
 
 from .acceptance import check_new_values, wait_for_answer
 from .claims import RotationClaims
+from .copies import group_by_service, read_stored
 from .driver import Driver, Facts
 from .host_guard import Action, HostGuard, Revocation
 from .record import RotationRecord, RotationState
@@ -51,7 +52,7 @@ class RotationMachine:
         journal: as it was last written.
         is_open: whether there is still something to resume or undo.
         is_overtaken: whether the rollback kept a newer value instead of restoring the old one; see `_find_newer_value`.
-        undone_values: by name, the new values that the rollback has taken out of the entries.
+        undone_values: the new values that the rollback has taken out of the entries.
     """
 
     def __init__(
@@ -70,7 +71,7 @@ class RotationMachine:
         self.journal = journal
         self.is_open = True
         self.is_overtaken = False
-        self.undone_values: dict[str, Secret] = {}
+        self.undone_values: dict[Ref, Secret] = {}
         self._operations = operations.declared()
         self._writer = writer
         self._driver = driver
@@ -174,7 +175,7 @@ class RotationMachine:
                 raise self._error(ConflictError, "the target no longer accepts the old value")
             yield from self._publish(new, back=True)
             values = yield from self._list_values(new, back=True)
-            self.undone_values = {name: before for name, (before, _) in values.items()}
+            self.undone_values = {ref: before for ref, (before, _) in values.items()}
 
         if new is not None and (rotated.touched or facts.mints):
             yield from self._driver.revoke(new, old, sessions=False)
@@ -373,22 +374,23 @@ class RotationMachine:
             ConflictError: see `_plan_writes`.
             PlatformError: the store did not return what was written.
         """
-        service, names = self.rotated.service, self.rotated.names
+        refs = self.rotated.refs
         changes = yield from self._plan_writes(new, back=back)
-        overwritten = (yield from self._operations.get_many(service, names)) if self._mirror and self._force else {}
+        overwritten = (yield from read_stored(self._operations, refs)) if self._mirror and self._force else {}
         if changes:
-            copies = {name: Secret(value.bytes) for name, value in changes.items()}  # what stores them wipes them
+            copies = {ref: Secret(value.bytes) for ref, value in changes.items()}  # what stores them wipes them
             for ref in set((yield from self._writer.reader.read_protected(self.journal)).values()):
-                if ref.name in copies and not (yield from self._operations.exists(ref)):  # deleted since
-                    yield from self._operations.protecting().set(ref, copies.pop(ref.name))
-            if copies:
-                yield from self._operations.set_many(service, copies)
+                if ref in copies and not (yield from self._operations.exists(ref)):  # deleted since
+                    yield from self._operations.protecting().set(ref, copies.pop(ref))
+            for service, names in group_by_service(copies).items():
+                yield from self._operations.set_many(service, {name: copies[Ref(service, name)] for name in names})
 
         if (yield from self._plan_writes(new, back=back)):
-            raise self._error(PlatformError, f"the store did not return what was written: {', '.join(names)}")
+            written = ", ".join(self.rotated.names)
+            raise self._error(PlatformError, f"the store did not return what was written: {written}")
         if self._mirror is not None:
-            for name, (before, after) in (yield from self._list_values(new, back=back)).items():
-                yield from self._mirror.update(Ref(service, name), [before, overwritten.get(name, before)], after)
+            for ref, (before, after) in (yield from self._list_values(new, back=back)).items():
+                yield from self._mirror.update(ref, [before, overwritten.get(ref, before)], after)
 
     def _check_unchanged(self, new: Secret) -> Flow[None]:
         """Check the entries before the target is changed: it may accept a value that only an entry has by now.
@@ -402,7 +404,7 @@ class RotationMachine:
         try:
             changes = yield from self._plan_writes(new, back=False)
             if self.rotated.state is RotationState.MINTED and not self.facts.at_once:  # the old value is still valid
-                yield from check_new_values(self._operations, self.rotated.service, changes)
+                yield from check_new_values(self._operations, changes)
         except TooLongError:
             yield from self.roll_back()
             raise
@@ -432,9 +434,9 @@ class RotationMachine:
         if not self._driver.facts.overlap:
             return
         rotated = self.rotated
-        stored = yield from self._operations.get_many(rotated.service, rotated.names)
-        for number, name in enumerate(rotated.names):
-            if stored.get(name) == (yield from self._read_old_value(number)):
+        stored = yield from read_stored(self._operations, rotated.refs)
+        for number, (ref, name) in enumerate(zip(rotated.refs, rotated.names, strict=True)):
+            if stored.get(ref) == (yield from self._read_old_value(number)):
                 hint = (
                     f"run `{rotated.command('--undo')}` to keep the old value, "
                     "or restore the new value and resume the rotation"
@@ -442,31 +444,32 @@ class RotationMachine:
                 what = f"{name} was set back to the old value, so the old value was not revoked"
                 raise self._error(ConflictError, what, hint)
 
-    def _plan_writes(self, new: Secret, *, back: bool) -> Flow[dict[str, Secret]]:
-        """The values that have to be written, by name.
+    def _plan_writes(self, new: Secret, *, back: bool) -> Flow[dict[Ref, Secret]]:
+        """The values that have to be written.
 
         Raises:
             ConflictError: an entry holds neither value; nothing was written.
         """
         rotated, changes = self.rotated, {}
-        stored = yield from self._operations.get_many(rotated.service, rotated.names)
-        for name, (before, after) in (yield from self._list_values(new, back=back)).items():
-            now = stored.get(name)
+        stored = yield from read_stored(self._operations, rotated.refs)
+        for ref, (before, after) in (yield from self._list_values(new, back=back)).items():
+            now = stored.get(ref)
             if now == after:
                 continue
             if now != before and not self._force:
+                name = ref.name if ref.service == rotated.service else ref
                 what = f"{name} was changed after the rotation started, so it was not overwritten"
                 raise self._error(ConflictError, what, "check its current value, or overwrite it (force=True)")
-            changes[name] = after
+            changes[ref] = after
         return changes
 
-    def _list_values(self, new: Secret, *, back: bool) -> Flow[dict[str, tuple[Secret, Secret]]]:
+    def _list_values(self, new: Secret, *, back: bool) -> Flow[dict[Ref, tuple[Secret, Secret]]]:
         """The value of each entry before and after it is written."""
         values = {}
-        for number, name in enumerate(self.rotated.names):
+        for number, ref in enumerate(self.rotated.refs):
             old = yield from self._read_old_value(number)
             rotated = new if number == 0 else (yield from self._apply_to_copy(old, new))
-            values[name] = (rotated, old) if back else (old, rotated)
+            values[ref] = (rotated, old) if back else (old, rotated)
         return values
 
     def _apply_to_copy(self, text: Secret, new: Secret) -> Flow[Secret]:

@@ -8,6 +8,7 @@ from contextlib import closing, suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple, cast
 
+from factorywager.addons.rotation.copies import list_protected
 from factorywager.addons.rotation.host_guard import HostInUseError
 from factorywager.addons.rotation.record import RotationRecord
 from factorywager.addons.rotation.schedule import ScheduledRotation
@@ -27,6 +28,7 @@ from factorywager.project.team.file import find_in_team_file
 from factorywager.project.trust import Trust
 from factorywager.records.journal import Journal, Stage
 
+from .app_entries import add_app_entries
 from .host_question import HostQuestion
 from .report import build_rotations_result, describe_rotation, warn_of_copies
 
@@ -107,7 +109,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
     plans = _load_plans(session)
     services = {*session.services, session.shared_service, *(plan.ref.service for plan in plans)}
     journals = [journal for journal in session.run(rotations.journals()) if journal.is_unfinished]
-    unfinished = [journal for journal in journals if journal.items[0].service in services]
+    unfinished = [journal for journal in journals if journal.items[0].changes_any(services)]
     _warn_of_other_profiles(session, services, [journal.items[0] for journal in journals])
 
     leaked = {plan.ref for plan in plans if plan.task is not None and plan.task.leaked}
@@ -129,7 +131,7 @@ def _select_due(
     plans: Sequence[ScheduledRotation], unfinished: Sequence[Journal[RotationRecord]], leaked: set[Ref]
 ) -> list[ScheduledRotation]:
     # A value with an open rotation is only resumed. If it has leaked, it needs a new rotation as well.
-    busy = {journal.items[0].ref for journal in unfinished} - leaked
+    busy = {ref for journal in unfinished for ref in journal.items[0].refs} - leaked
     return [plan for plan in plans if plan.is_due(datetime.now().astimezone()) and plan.ref not in busy]
 
 
@@ -141,7 +143,7 @@ def _postpone_protected(
     resumable = []
     skipped = []
     for journal in unfinished:
-        if _is_protected(session, journal.items[0].service, journal.items[0].names):
+        if _is_protected(session, journal.items[0].refs):
             skipped.append(journal)
         else:
             resumable.append(journal)
@@ -169,9 +171,12 @@ def _perform_work(
     resumed, failure = _resume_each(session, [(journal, rotations) for journal in work.resumable], ended=leaked)
     notes = [describe_rotation(session, journal) for journal in resumed]
 
-    started = []
-    for plan, task in work.list_automatic():
+    started: list[Journal[RotationRecord]] = []
+    for plan, planned_task in work.list_automatic():
+        if any(plan.ref in journal.items[0].refs for journal in started):
+            continue
         try:
+            task = add_app_entries(session, planned_task)
             warn_of_copies(session, rotations, task)
             started.append(session.run(rotations.rotate(task)))
         except HostInUseError:
@@ -291,15 +296,15 @@ def _warn_of_other_profiles(
 def _list_refs(planned: ScheduledRotation) -> list[Ref]:
     if planned.task is None:
         return [planned.ref]
-    return [planned.ref, *(Ref(planned.ref.service, name) for name in planned.task.also)]
+    return planned.task.refs
 
 
-def _is_protected(session: Session, service: str, names: Sequence[str]) -> bool:
-    return bool(session.run(session.operations.find_protected(service, names)))
+def _is_protected(session: Session, refs: Sequence[Ref]) -> bool:
+    return bool(session.run(list_protected(session.operations, refs)))
 
 
 def _flag_protected(session: Session, planned: ScheduledRotation) -> ScheduledRotation:
-    if planned.person or not _is_protected(session, planned.ref.service, [ref.name for ref in _list_refs(planned)]):
+    if planned.person or not _is_protected(session, _list_refs(planned)):
         return planned
     command = format_entry_command(session, "rotate", planned.ref)
     return planned._replace(person=f"it is protected; run `{command}` in a terminal")

@@ -14,9 +14,10 @@ from factorywager.errors import ConflictError, FactoryWagerError, NotFoundError
 from factorywager.model.plurals import format_count
 from factorywager.project.team.file import TeamFileIndex
 
+from .app_entries import list_app_services
 from .host_question import HostQuestion
 from .opening import open_team_rotations
-from .report import build_rotations_result
+from .report import build_rotations_result, label_rotated
 from .team_mirror import TeamStores, is_team_selected
 
 if TYPE_CHECKING:
@@ -70,12 +71,12 @@ def _select_journals(session: Session, options: Options, every: _Found) -> tuple
         if options.undo
         else session.services
     )
-    services = {*selected_services, session.shared_service}
+    services = {*selected_services, session.shared_service, *list_app_services(session)}
     if options.name is not None:
         names = {options.name, resolve_for_changing(session, options.name).name}
-        every = [pair for pair in every if not names.isdisjoint(pair[0].items[0].names)]
-    selected = [pair for pair in every if pair[0].items[0].service in services]
-    rest = [journal for journal, _ in every if journal.items[0].service not in services]
+        every = [pair for pair in every if any(ref.name in names for ref in pair[0].items[0].refs)]
+    selected = [pair for pair in every if pair[0].items[0].changes_any(services)]
+    rest = [journal for journal, _ in every if not journal.items[0].changes_any(services)]
     return selected, [journal for journal in rest if _is_in_project(session, journal.items[0].service)]
 
 
@@ -144,8 +145,7 @@ def _resume(
 def _undo(
     session: Session, options: Options, journal: Journal[RotationRecord], rotations: Rotations
 ) -> Result[RotationsShown]:
-    ref = journal.items[0].ref
-    name = label_secret(session, ref)
+    name = label_rotated(session, journal.items[0].refs)
     if options.dry_run:
         session.run(rotations.check_undo(journal, force=options.force))
         return build_rotations_result(session, [journal], f"Would undo the rotation of {name}.")

@@ -24,6 +24,7 @@ from factorywager.stores.team.file import STORE
 from factorywager.stores.team.profiles import find_profile
 
 from . import revoking
+from .app_entries import find_app_entries
 from .exposed_checklist import ExposedChecklist, ExposedItem, ExposedState, needs_revoking, reveal_text
 from .exposed_replacing import ExposedReplacer
 from .team_mirror import TeamStores
@@ -85,12 +86,14 @@ class _ExposedRotation:
 
     # --- the selection ----------------------------------------------------------------------------
 
-    def _find_named(self, name: str) -> Ref:
+    def _find_named(self, name: str) -> list[Ref]:
         team = self._stores.view_team()
+        if app_entries := find_app_entries(team, name):
+            return app_entries
         ref = resolve_for_changing(team, name)
         if not any(info.name == ref.name for info in team.run(team.operations.list(ref.service))):
             team.run(team.operations.require(ref)).wipe()  # raises why it is not listed
-        return ref
+        return [ref]
 
     def _select(self, state: ExposedState) -> dict[Ref, ExposedItem]:
         """Return the items that a name, ``--service`` or ``--profile`` selects. The environment selects none."""
@@ -105,7 +108,7 @@ class _ExposedRotation:
 
     def _is_selected(self, ref: Ref) -> bool:
         if self._named is not None:
-            return ref == self._named
+            return ref in self._named
         if self._options.service is not None:
             return ref.service == self._options.service
         return self._is_profile_selected(find_profile(ref.service) or DEFAULT_PROFILE)

@@ -26,6 +26,7 @@ from factorywager.project.trust import Trust
 from factorywager.records.journal import Journal, Stage
 from factorywager.stores.team.file import STORE
 
+from .app_entries import add_app_entries
 from .exposed_checklist import reveal_text
 from .menu import choose_action
 from .opening import open_team_rotations
@@ -109,7 +110,7 @@ class ExposedReplacer:
         if answer == "rotate" or is_manual:
             return planned
         # A value that the user enters must not go to the target of the declared driver.
-        return planned._replace(driver="by-hand", options={}, also=())
+        return add_app_entries(self._stores.view_team(), planned._replace(driver="by-hand", options={}, also=()))
 
     def causes_downtime(self, task: RotationTask) -> bool:
         """Whether the target cannot keep the old value valid. It raises what starting the rotation would raise."""
@@ -120,7 +121,7 @@ class ExposedReplacer:
         """Explain why the old value cannot stay valid, and ask. ``--yes`` does not answer this."""
         session = self._session
         label = label_secret(session, task.ref)
-        affected = ", ".join(label_secret(session, ref) for ref in (task.ref, *self._find_sharing(task)))
+        affected = ", ".join(label_secret(session, ref) for ref in (*task.refs, *self._find_sharing(task)))
         session.output.warning(
             f"{label} cannot be rotated without downtime: an app that uses {affected} fails until you deploy"
         )
@@ -167,17 +168,13 @@ class ExposedReplacer:
             driver = options.driver or detect_driver(session.run(self._stores.team.require(ref))) or "by-hand"
             task = RotationTask(ref, driver, {}, os.getcwd())  # noqa: TID251 - commands start there
 
-        also = [*task.also, *(resolve_for_changing(self._stores.view_team(), name).name for name in options.also)]
+        team = self._stores.view_team()
+        task = task._replace(ref=ref, options={**task.options, **self._driver_options}, overlap=UNTIL_DEPLOYED)
+        task = task.add_entries(resolve_for_changing(team, name) for name in options.also)
         if task.driver in ENGINES:  # such as a second URL of the same database
             copies = session.run(self.rotations.find_copies(task))
-            also += [copy.ref.name for copy in copies if copy.ref.service == ref.service and copy.host is None]
-
-        return task._replace(
-            ref=ref,
-            options={**task.options, **self._driver_options},
-            also=tuple(dict.fromkeys(also)),
-            overlap=UNTIL_DEPLOYED,
-        )
+            task = task.add_entries(copy.ref for copy in copies if copy.ref.service == ref.service and not copy.host)
+        return add_app_entries(team, task)
 
     def _find_declared_task(self, ref: Ref) -> RotationTask | None:
         """Return the task from the manifest of the entry's own app and profile."""

@@ -142,7 +142,7 @@ class IncidentRotation:
                     continue
                 else:
                     self._perform(task)
-                    replaced |= {ref._replace(name=name) for name in task.also}
+                    replaced.update(task.refs[1:])
                 self._revoke(ref, is_gone=not session.run(session.operations.exists(ref)))
             except CanceledError:
                 raise

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -12,7 +12,7 @@ from factorywager.addons.rotation.drivers import ENGINES, by_hand, make
 from factorywager.addons.rotation.rotations import Rotations
 from factorywager.cli.changes.team_changes import get_team_copy_updater
 from factorywager.cli.entries.labels import label_secret
-from factorywager.cli.entries.naming import find_variable
+from factorywager.cli.entries.naming import find_project, find_variable
 from factorywager.cli.project import current
 from factorywager.cli.secrets.declaration_rules import reject_path
 from factorywager.cli.terminal.secret_input import read_secret
@@ -65,7 +65,7 @@ def open_team_rotations(
 def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: Means) -> Flow[Driver]:
     """A driver knows only the stored name, so the usual prompt gets the variable's here."""
     if name in ENGINES and find_variable(session, means.ref) is not None:
-        settings = yield from _read_address_settings(session)
+        settings = yield from _read_address_settings(session, means.ref)
         means = means._replace(environment={**settings, **means.environment})
     if ask is None:
         return (yield from make(name, means))
@@ -78,11 +78,13 @@ def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: M
     return (yield from make(name, means._replace(ask=ask_for_value)))
 
 
-def _read_address_settings(session: Session) -> Flow[dict[str, str]]:
+def _read_address_settings(session: Session, ref: Ref) -> Flow[dict[str, str]]:
     """Return ``PGPORT`` and the like from the project's dotenv files: the app gets them, and so must a timer."""
     from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES, DOTENV_PREFIX
 
-    outcomes = yield from current.resolver(session).read_settings(ADDRESS_VARIABLES, unlock=False)
+    project = find_project(session, ref.service) or current.project(session)
+    with closing(current.create_resolver(session, project)) as resolver:
+        outcomes = yield from resolver.read_settings(ADDRESS_VARIABLES, unlock=False)
     return {
         DOTENV_PREFIX + name: outcome.value.reveal() for name, outcome in outcomes.items() if outcome.value is not None
     }

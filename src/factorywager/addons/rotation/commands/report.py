@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from factorywager.addons.rotation.copies import read_text_values
 from factorywager.addons.rotation.record import RotationRecord, describe_state
 from factorywager.cli.changes.team_changes import get_team_copy_updater
 from factorywager.cli.entries.hints import format_entry_command
 from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.naming import find_project, find_variable
 from factorywager.cli.results import Result, Table
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.cli.times import format_iso_seconds, format_local
@@ -19,6 +20,9 @@ from factorywager.errors import CorruptError, FactoryWagerError
 from factorywager.matching.logins import contains_secret, list_contained_secrets
 from factorywager.matching.parts import find_secret_parts
 from factorywager.model import Ref
+from factorywager.model.paths import make_relative_path
+from factorywager.model.plurals import join_first, join_with_and
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.records.journal import Journal, Stage
 
 from .host_question import HostQuestion
@@ -29,12 +33,14 @@ if TYPE_CHECKING:
 
     from .documents import RotationsShown
 
+_MAX_PLACES: Final = 8  # folders in one sentence
+
 
 def warn_of_copies(session: Session, rotations: Rotations, task: RotationTask) -> None:
     """Warn of the entries that would keep the old value: their users could no longer log in."""
     with suppress(FactoryWagerError):  # not every store can show all of its entries
         for ref, host in session.run(rotations.find_copies(task)):
-            _warn_of_copy(session, ref, "" if host is None else f" (for host {host})")
+            warn_of_copy(session, ref, "" if host is None else f" (for host {host})")
     with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
         _warn_of_team_copies(session, task)
 
@@ -46,11 +52,12 @@ def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
         return
     secrets = list_contained_secrets(session.run(session.operations.require(task.ref)).reveal())
     for ref, text in session.run(read_text_values(other.operations, task.ref.service, everywhere=False)).items():
-        if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
-            _warn_of_copy(session, ref, f" in {other.name_other_place(ref)}", other.operations.name)
+        if ref not in task.refs and contains_secret(text, secrets):
+            warn_of_copy(session, ref, f" in {other.name_other_place(ref)}", other.operations.name)
 
 
-def _warn_of_copy(session: Session, ref: Ref, where: str, store: str | None = None) -> None:
+def warn_of_copy(session: Session, ref: Ref, where: str = "", store: str | None = None) -> None:
+    """Warn of one entry that would keep the old value."""
     edit = format_entry_command(session, "secret edit", ref, store=store)
     session.output.warning(
         f"{label_secret(session, ref)}{where} also contains the old value and will not be updated; "
@@ -80,6 +87,31 @@ def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
     return {}
 
 
+def label_rotated(session: Session, refs: Sequence[Ref]) -> str:
+    """Name what a rotation changes: ``API_KEY``, or ``API_KEY for apps/api and apps/worker``."""
+    services = dict.fromkeys(ref.service for ref in refs)
+    if len(services) == 1:
+        return label_secret(session, refs[0])
+    return f"{find_variable(session, refs[0]) or refs[0].name} for {join_places(session, services)}"
+
+
+def join_places(session: Session, services: Iterable[str]) -> str:
+    """Name the folders of these services for a sentence, with their profile unless that is the default one."""
+    folders, profiles = [], {}
+    for service in services:
+        project = find_project(session, service)
+        if project is None:
+            folders.append(service)
+            continue
+        manifest = project.manifest
+        profiles[manifest.find_profile(service)] = None
+        is_root = service in manifest.services[-len(manifest.profiles) :]
+        folders.append("the root" if is_root else make_relative_path(project.directory, project.root))
+
+    places = join_with_and(sorted(folders)) if len(folders) <= _MAX_PLACES else join_first(sorted(folders), _MAX_PLACES)
+    return "".join([places, *(f" ({profile})" for profile in profiles if profile != DEFAULT_PROFILE)])
+
+
 def describe_rotation(session: Session, journal: Journal[RotationRecord], *, remind: bool = True) -> str:
     """The outcome of a rotation, in a sentence.
 
@@ -87,7 +119,7 @@ def describe_rotation(session: Session, journal: Journal[RotationRecord], *, rem
         remind: whether to remind a person of the old value, which they have to revoke.
     """
     (rotated,) = journal.items
-    name = label_secret(session, rotated.ref)
+    name = label_rotated(session, rotated.refs)
     if journal.stage is Stage.UNDOING:
         return f"Restored the old value of {name}."
     if journal.stage is Stage.DONE:

@@ -5,6 +5,8 @@ driver with `--driver` or in factorywager.toml. It is detected automatically for
 issuers, and secrets stored by `fw generate-jwt` and `fw store-db`. For any other secret, `--leaked` prompts you for
 the new value. `--driver by-hand` always does: you create the value at its issuer, and paste it in.
 
+In a monorepo, it also updates every app that has the same value. At the root, NAME may be a variable of the apps.
+
 Each step is recorded before it runs, so the target always accepts either the stored value or the value that `--undo`
 restores. Use `--resume` to continue an interrupted rotation, and `--undo` to roll back an interrupted or completed one.
 
@@ -35,7 +37,7 @@ from factorywager.addons.rotation.host_guard import HostInUseError
 from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.addons.rotation.schedule import plan_rotations
 from factorywager.api import database
-from factorywager.cli.changes.team_changes import choose_session
+from factorywager.cli.changes.team_changes import choose_session, get_team_session
 from factorywager.cli.entries.hints import format_entry_command, get_hint_builder
 from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.entries.naming import (
@@ -50,16 +52,26 @@ from factorywager.cli.project import current
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.cli.times import parse_duration_option
-from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.errors import ArgumentValueError, CanceledError, ConflictError, NotFoundError
 from factorywager.model import Ref, standard_names
+from factorywager.model.ref import escape_text
 from factorywager.model.storable import EmptyValueError
+from factorywager.project.team.file import TeamFileIndex
 from factorywager.project.trust import Trust
 from factorywager.system.timers import AUTO, KINDS
 
+from .app_entries import add_app_entries, find_app_entries, list_app_services
 from .existing import manage_existing
 from .host_question import HostQuestion
 from .opening import open_rotations
-from .report import build_rotations_result, describe_rotation, warn_of_copies, warn_of_kept_secrets
+from .report import (
+    build_rotations_result,
+    describe_rotation,
+    join_places,
+    label_rotated,
+    warn_of_copies,
+    warn_of_kept_secrets,
+)
 from .revoking import parse_issuer_url, revoke_after_leak
 
 if TYPE_CHECKING:
@@ -102,7 +114,7 @@ class Options(DryRunOptions, ReadingOptions):
     yes: bool = flag(
         "--yes",
         "-y",
-        help="do not ask or wait if a host still uses the value; "
+        help="do not ask about other apps, and do not ask or wait if a host still uses the value; "
         "with --all or --exposed: only rotate the secrets that need no input without asking",
     )
     at: str | None = option(
@@ -201,17 +213,30 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
         return rotate_exposed(session, options, _group_options(options.given))
     if options.name is not None:
         session = choose_session(session, options.name)
+    session, app_entries = _choose_app_entries(session, options)
     question = session.get_cached(HostQuestion)
     question.is_due = options.due
     question.is_agreed = options.yes
     try:
         with closing(open_rotations(session)) as rotations:
-            return _dispatch(session, options, rotations)
+            return _dispatch(session, options, rotations, app_entries)
     except HostInUseError:
         return build_rotations_result(session, [], "Nothing was changed.")
     except KeyboardInterrupt:
         _warn_of_unfinished(session)
         raise
+
+
+def _choose_app_entries(session: Session, options: Options) -> tuple[Session, list[Ref]]:
+    """Return the apps' entries that a new rotation's name means, with the team's session if only that has them."""
+    if options.name is None or options.status or options.resume or options.undo:
+        return session, []
+    refs = find_app_entries(session, options.name)
+    if not refs or options.store is not None or session.run(session.operations.exists(refs[0])):
+        return session, refs
+    file = TeamFileIndex("").name_file(refs[0].service)
+    session.output.note(f"{options.name} is stored in {file}. Commit that file after it changes.")
+    return get_team_session(session), refs
 
 
 def _warn_of_unfinished(session: Session) -> None:
@@ -220,11 +245,14 @@ def _warn_of_unfinished(session: Session) -> None:
 
     session.disable_prompts()
     hints = get_hint_builder(session)
-    for warning in session.run(describe_unfinished(session.operations, hints, session.services)):
+    services = [*session.services, *list_app_services(session)]
+    for warning in session.run(describe_unfinished(session.operations, hints, services)):
         session.output.warning(warning)
 
 
-def _dispatch(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
+def _dispatch(
+    session: Session, options: Options, rotations: Rotations, app_entries: Sequence[Ref]
+) -> Result[RotationsShown]:
     if not (options.due or options.plan):
         session.allow_protected()
     if options.all:
@@ -241,23 +269,27 @@ def _dispatch(session: Session, options: Options, rotations: Rotations) -> Resul
         return rotate_due(session, rotations, dry_run=options.dry_run)
     if options.status or options.resume or options.undo:
         return manage_existing(session, options, rotations)
-    return _rotate(session, options, rotations)
+    return _rotate(session, options, rotations, app_entries)
 
 
-def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
+def _rotate(
+    session: Session, options: Options, rotations: Rotations, app_entries: Sequence[Ref]
+) -> Result[RotationsShown]:
     assert options.name is not None  # see `check`
     if options.also:  # so that the prompt names them too
         session.allow_protected(resolve_for_changing(session, name) for name in options.also)
-    task = _build_task(session, options, options.name, options.driver)
+    task = _build_task(session, options, options.name, options.driver, next(iter(app_entries), None))
+    _check_covered(session, options.name, task, app_entries)
     warn_of_copies(session, rotations, task)
 
     if options.dry_run:
         accepted = session.run(rotations.check_writable(task))
-        note = f"Would rotate {label_secret(session, task.ref)}"
+        note = f"Would rotate {label_rotated(session, task.refs)}"
         return build_rotations_result(
             session, [], f"{note}." if accepted else f"{note}. The target already rejects its current value."
         )
 
+    _confirm_apps(session, task)
     with warn_of_kept_secrets(session, task):
         try:
             journal = session.run(rotations.rotate(task))
@@ -269,6 +301,28 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
         return build_rotations_result(session, [journal], describe_rotation(session, journal))
     session.output.note(describe_rotation(session, journal, remind=False))  # before a question
     return build_rotations_result(session, [journal], revoke_after_leak(session, task.ref, options.at))
+
+
+def _check_covered(session: Session, name: str, task: RotationTask, app_entries: Sequence[Ref]) -> None:
+    """At the root, a name must stand for one credential."""
+    if set(task.refs).issuperset(app_entries):
+        return
+    places = join_places(session, dict.fromkeys(ref.service for ref in app_entries))
+    command = format_entry_command(session, "rotate", task.ref)
+    raise ConflictError(
+        f"{places} do not all have the same {name}; nothing was changed",
+        hint=f"rotate it in an app's folder, as in `{command}`; the apps with that value get the new one too",
+    )
+
+
+def _confirm_apps(session: Session, task: RotationTask) -> None:
+    """Ask at a terminal before a rotation changes several folders."""
+    if session.is_confirmed or not session.can_prompt_at_terminal:
+        return
+    if len({ref.service for ref in task.refs}) == 1:
+        return
+    if not session.prompts.confirm(f"Rotate {escape_text(label_rotated(session, task.refs))}?"):
+        raise CanceledError("nothing was changed")
 
 
 def _advise_new_value(session: Session, task: RotationTask) -> str:
@@ -286,18 +340,27 @@ def _perform_leaked(session: Session, rotations: Rotations, task: RotationTask) 
     session.output.note(describe_rotation(session, journal, remind=False))
 
 
-def _build_task(session: Session, options: Options, name: str, driver: str | None) -> RotationTask:
-    """The task from the options, completed from the manifest.
+def _build_task(
+    session: Session, options: Options, name: str, driver: str | None, app_entry: Ref | None = None
+) -> RotationTask:
+    """The task from the options, completed from the manifest, with the other apps' entries for the same credential.
+
+    Args:
+        app_entry: what the name means, if that is not an entry of this folder.
 
     Raises:
         ArgumentValueError: neither names a driver, and none fits the value.
     """
-    ref, driver_options = resolve_for_changing(session, name), _group_options(options.given)
-    also = tuple(resolve_for_changing(session, other).name for other in options.also)
+    task = _choose_task(session, options, name, app_entry or resolve_for_changing(session, name), driver)
+    also = (resolve_for_changing(session, other) for other in options.also)
+    return add_app_entries(session, task.add_entries(also))
+
+
+def _choose_task(session: Session, options: Options, name: str, ref: Ref, driver: str | None) -> RotationTask:
+    driver_options = _group_options(options.given)
     if driver is None and (declared := _find_declared_task(session, name, ref)) is not None:
         return declared._replace(
             options={**declared.options, **driver_options},
-            also=(*declared.also, *also),
             overlap=declared.overlap if options.overlap is None else options.overlap,
             leaked=options.leaked,
         )
@@ -311,7 +374,7 @@ def _build_task(session: Session, options: Options, name: str, driver: str | Non
         raise _explain_missing_driver(session, ref)
 
     here = os.getcwd()  # noqa: TID251 - commands start there
-    return RotationTask(ref, driver, driver_options, here, also, options.overlap, options.leaked)
+    return RotationTask(ref, driver, driver_options, here, overlap=options.overlap, leaked=options.leaked)
 
 
 def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
@@ -340,7 +403,7 @@ def _detect_driver(session: Session, ref: Ref) -> tuple[str | None, dict[str, st
 
 def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask | None:
     """The task that the manifest has for an entry."""
-    declaration = find_named_declaration(session, name)
+    declaration = find_named_declaration(session, name) if ref.service in session.services else None
     project = find_project(session, session.service if declaration else ref.service)
     declaration = declaration or next(iter(list_declarations(session, ref)), None)
     if project is None or declaration is None:

@@ -91,14 +91,14 @@ class TeamMirror:
         self._in_team = in_team
         self._is_exposed = is_exposed
 
-    def prepare(self, refs: Sequence[Ref]) -> Flow[dict[str, Secret]]:
+    def prepare(self, refs: Sequence[Ref]) -> Flow[dict[Ref, Secret]]:
         pairs = [located for located in map(self._find_pair, refs) if located is not None]
         yield from self._check_team_file(refs if self._in_team else [pair.team for _, pair in pairs])
-        unwritten: dict[str, Secret] = {}
+        unwritten: dict[Ref, Secret] = {}
+        yield from self._check_no_other_rotation(pairs)
         for copies, pair in pairs:
-            yield from self._check_no_other_rotation(copies, pair)
             if not self._in_team:
-                unwritten |= yield from self._refresh_copy(copies, pair)
+                unwritten |= yield from self._refresh_copy(copies, pair, may_create=pair.own != refs[0])
             elif not self._session.dry_run:
                 yield from self._identify_copy(copies, pair)
         return unwritten
@@ -132,7 +132,8 @@ class TeamMirror:
         yield from operations.set(other, Secret(value.bytes))
         yield from self._record_copy(copies, pair)
         if not self._in_team:
-            self._session.output.note(f"Also updated {copies.label_pair(pair)} in {copies.name_file(pair)}; commit it.")
+            label = label_secret(self._session, ref)
+            self._session.output.note(f"Also updated {label} in {copies.name_file(pair)}; commit it.")
 
     def _warn_of_own_value(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
         """Say that the user's value hides the new one. `Session.finish_changes` covers only the selected profile."""
@@ -171,24 +172,33 @@ class TeamMirror:
             if self._in_team or isinstance(error, ConflictError | CanceledError):
                 raise
 
-    def _check_no_other_rotation(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
+    def _check_no_other_rotation(self, pairs: Sequence[tuple[TeamCopies, EntryPair]]) -> Flow[None]:
         """Each store has its own journals, and two rotations of one secret would revoke each other's values."""
-        other = pair.own if self._in_team else pair.team
+        if not pairs:
+            return
+        copies = pairs[0][0]
+        others = {pair.own if self._in_team else pair.team for _, pair in pairs}
         for rotated in (yield from list_unfinished(copies.own if self._in_team else copies.team)):
-            if other in rotated.refs:
+            if not others.isdisjoint(rotated.refs):
                 raise rotated.make_unfinished_error()
 
-    def _refresh_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[dict[str, Secret]]:
-        """Update an outdated copy, because the team's value is the one to replace. A dry run returns that instead."""
+    def _refresh_copy(self, copies: TeamCopies, pair: EntryPair, *, may_create: bool) -> Flow[dict[Ref, Secret]]:
+        """Update an outdated copy, because the team's value is the one to replace. A dry run returns that instead.
+
+        Args:
+            may_create: whether to copy a value that only the team has, such as that of a teammate's app.
+        """
         try:
-            is_outdated = (yield from copies.find_changes([pair]))[pair] == "team"
-            value = (yield from read_entries(copies.team, [pair.team])).get(pair.team) if is_outdated else None
+            is_needed = may_create
+            if (yield from copies.own.exists(pair.own)):
+                is_needed = (yield from copies.find_changes([pair]))[pair] == "team"
+            value = (yield from read_entries(copies.team, [pair.team])).get(pair.team) if is_needed else None
         except FactoryWagerError:
             return {}
-        if value is None or not (yield from copies.own.exists(pair.own)):
+        if value is None:
             return {}
         if self._session.dry_run:
-            return {pair.own.name: value}
+            return {pair.own: value}
         yield from copies.own.set(pair.own, value)
         yield from self._record_copy(copies, pair)
         return {}
