@@ -81,8 +81,7 @@ def test_one_rotation_at_the_root_keeps_both_apps_and_a_teammate_connected(
 ) -> None:
     alice = Colleague(tmp_path, "alice")
     if store == "keyring":
-        request.getfixturevalue("keyring")
-        alice.env["DBUS_SESSION_BUS_ADDRESS"] = request.getfixturevalue("bus").address
+        alice.env["DBUS_SESSION_BUS_ADDRESS"] = request.getfixturevalue("keyring").start().bus.address
     import_databases(alice, server, url)
     assert (alice.fw("status --json").json()["store"] == "vault") == (store == "vault")
     for line in ("team init alice", "allow", "team push DATABASE_URL"):

@@ -121,7 +121,8 @@ class ExposedReplacer:
         """Explain why the old value cannot stay valid, and ask. ``--yes`` does not answer this."""
         session = self._session
         label = label_secret(session, task.ref)
-        affected = ", ".join(label_secret(session, ref) for ref in (*task.refs, *self._find_sharing(task)))
+        in_apps = [ref for ref in task.refs if ref.service != task.ref.service]
+        affected = ", ".join(label_secret(session, ref) for ref in (task.ref, *in_apps, *self._find_sharing(task)))
         session.output.warning(
             f"{label} cannot be rotated without downtime: an app that uses {affected} fails until you deploy"
         )

@@ -12,6 +12,7 @@ from factorywager.errors import CanceledError, FactoryWagerError, NotFoundError,
 from factorywager.flow.progress import Progress
 from factorywager.model.paths import format_path
 from factorywager.project.trust import Trust
+from factorywager.project.workspace import find_copy_error
 from factorywager.stores.team.file import STORE, TEAM_FILE_NAME
 
 from .team_plan import PlannedSecret, TeamPlanner
@@ -107,6 +108,8 @@ class WorkspacePlanner:
             app = resolver.project
         if not self._is_covered(app):
             return []
+        if (error := find_copy_error(app)) is not None:
+            raise error
 
         current.add_guard(self._session, app)
         planner = TeamPlanner(self._session, self._transfer, self._team_store, self._resources, app)
