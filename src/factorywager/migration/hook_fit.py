@@ -15,13 +15,16 @@ from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.project.start_hooks.node_hook import has_node_shim
+from factorywager.project.survey.files import (
+    read_text,
+)
 from factorywager.project.survey.loaders.node_options import drops_preload, list_overwriting_files
+from factorywager.project.survey.packages import read_scripts
 from factorywager.system.repositories import find_worktree_root
 
 from .checkout import load_project
 from .importing.readers import RepositorySurvey
 from .importing.start_warnings import list_moved_secrets
-from .starting.folder import ProjectFolder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -113,15 +116,15 @@ def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
     )
     has_shim = has_node_shim() and not has_other_manager
 
-    for searched in map(ProjectFolder, dict.fromkeys(filter(None, [*folders, user_home()]))):
-        for path in () if has_shim else list_overwriting_files(searched.path, searched.read_text):
+    for searched in dict.fromkeys(filter(None, [*folders, user_home()])):
+        for path in () if has_shim else list_overwriting_files(searched, read_text):
             yield (
                 f"{format_path(path)} overwrites NODE_OPTIONS, so the Node hook gives your scripts no secrets; "
                 'write NODE_OPTIONS="$NODE_OPTIONS …" in the scripts instead'
             )
     for folder in folders:
-        scripts = ProjectFolder(folder).read_scripts()
-        if names := [name for name, script in scripts.items() if drops_preload(str(script), has_shim=has_shim)]:
+        scripts = read_scripts(folder)
+        if names := [name for name, script in scripts.items() if drops_preload(script, has_shim=has_shim)]:
             yield (
                 f"{format_path(os.path.join(folder, 'package.json'))} overwrites NODE_OPTIONS in "
                 f"{join_first(names)}, so the Node hook gives no secrets there; "

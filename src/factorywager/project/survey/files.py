@@ -321,9 +321,6 @@ def identify_runner(path: str) -> str | None:
 
 
 # Earlier names, until their last callers have moved.
-read_source = read_text
-MAX_ENTRIES: Final = NEARBY.folder_entries
-MAX_FOLDERS: Final = NEARBY.folders
 
 
 def walk_sources(top: str, limit: int | None) -> Iterator[Folder]:

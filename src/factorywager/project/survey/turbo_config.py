@@ -12,13 +12,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
-from factorywager.formats.structured.json_text import blank_comments
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
 
-from .files import read_text
-from .scripts.package_scripts import read_package
+from .files import get_table, join_paths, read_json
+from .packages import read_package
 from .scripts.workspaces import list_packages
 
 CONFIG_NAMES: Final = ("turbo.json", "turbo.jsonc")
@@ -83,17 +82,9 @@ class TurboConfig(NamedTuple):
 
 def read_config(folder: str) -> TurboConfig | None:
     """Return a folder's configuration, if it has one."""
-    import json
-
-    for name in CONFIG_NAMES:
-        path = os.path.join(folder, name)
-        if not os.path.isfile(path):
-            continue
-        try:
-            document = json.loads(blank_comments(read_text(identify_path(path)).removeprefix("\ufeff")))
-        except (ValueError, RecursionError):
-            document = {}
-        return TurboConfig(path, document if isinstance(document, dict) else {})
+    for path in join_paths(folder, CONFIG_NAMES):
+        if os.path.isfile(path):
+            return TurboConfig(path, get_table(read_json(identify_path(path))))
     return None
 
 
@@ -169,7 +160,7 @@ _Definition = tuple[TurboConfig, tuple[str, ...]]  # a file, and the keys of a t
 def _list_task_definitions(root: TurboConfig, own: TurboConfig | None, package: str) -> Iterator[list[_Definition]]:
     """Yield the definitions of each cached task of a package: that in its own file first, then the root's."""
     is_root = package == root.folder
-    prefix = "//#" if is_root else f"{read_package(package).get('name')}#"
+    prefix = "//#" if is_root else f"{read_package(package).name}#"
     root_tasks = root.list_tasks()
     # The root runs only the tasks such as `//#lint`, unless the repository has no other package.
     has_plain_tasks = not is_root or not list_packages(package)
@@ -265,12 +256,10 @@ def list_missing_passes(root: TurboConfig) -> list[TurboEntry]:
 
 def drops_references(root_folder: str) -> bool | None:
     """Whether the workspace's Turborepo is older than 2.9; ``None`` if it is not installed, and may be either."""
-    package = read_package(root_folder)
-    tables = [package.get("devDependencies"), package.get("dependencies")]
-    wanted = next((table["turbo"] for table in tables if isinstance(table, dict) and "turbo" in table), "")
-    installed = read_package(os.path.join(root_folder, "node_modules", "turbo")).get("version")
+    wanted = read_package(root_folder).dependencies.get("turbo", "")
+    installed = read_package(os.path.join(root_folder, "node_modules", "turbo")).version
 
-    version = re.match(r"([~^]|>=)?(\d+)\.(\d+)", str(installed or wanted))
+    version = re.match(r"([~^]|>=)?(\d+)\.(\d+)", installed or wanted)
     if version is None:
         return None
     if (int(version[2]), int(version[3])) >= _FIRST_PASSING_VERSION:

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.values import list_used_variables
-from factorywager.project.survey.scripts.package_scripts import read_package
+from factorywager.project.survey.packages import read_package
 from factorywager.project.survey.scripts.programs import may_start
 
 if TYPE_CHECKING:
@@ -84,12 +84,12 @@ def _is_only_a_program(layout: DotenvLayout, loader: DotenvLoader) -> bool:
     """Whether a loader is dotenv-cli itself, and not a library that counts as that."""
     if not loader.expands_environment:
         return False
-    return "@fastify/env" not in _read_dependencies(layout.table.directory)
+    return "@fastify/env" not in read_package(layout.table.directory).dependencies
 
 
 def _find_expand_version(layout: DotenvLayout) -> int:
     """Return the major version of the dotenv-expand that the app asks for; 0 if that is not known."""
-    dependencies = _read_dependencies(layout.table.directory)
+    dependencies = read_package(layout.table.directory).dependencies
     if not dependencies.keys().isdisjoint(_WITH_OWN_COPY):
         return 0
     versions = []
@@ -97,14 +97,8 @@ def _find_expand_version(layout: DotenvLayout) -> int:
         versions.append(_parse_major(dependencies["dotenv-expand"]))
     if "@nestjs/config" in dependencies:
         own_copy = os.path.join(layout.table.directory, "node_modules", "@nestjs", "config")
-        versions.append(_parse_major(_read_dependencies(own_copy).get("dotenv-expand")))
+        versions.append(_parse_major(read_package(own_copy).dependencies.get("dotenv-expand")))
     return min(versions, default=0)
-
-
-def _read_dependencies(directory: str) -> dict[str, object]:
-    package = read_package(directory)
-    tables = (package.get(key) for key in ("devDependencies", "dependencies"))
-    return {name: version for table in tables if isinstance(table, dict) for name, version in table.items()}
 
 
 def _parse_major(version: object) -> int:

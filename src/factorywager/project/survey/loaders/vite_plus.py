@@ -10,14 +10,15 @@ from typing import Final, NamedTuple
 
 from factorywager.project.dotenv.syntax.lines import get_reference_variable, index_lines, make_reference
 from factorywager.project.location import is_within
+from factorywager.project.survey.files import Survey, join_paths, match_path
+from factorywager.project.survey.packages import PackageManifest
 from factorywager.project.survey.scripts.package_scripts import find_scripts
 from factorywager.project.survey.scripts.programs import find_runtime
-from factorywager.project.survey.tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path
 
 from .code import LANGUAGES
 from .commands import find_command_uses
-from .dependencies import PackageManifest
 from .paths import strip_comments
+from .uses import Caveat, LoaderUse
 
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
 _PASSED_TO_ALL: Final = ("NEXT_*", "VERCEL_*")  # docs/config/run.md of vite-plus
@@ -43,7 +44,7 @@ class _Task(NamedTuple):
 
 
 def find_vite_plus_uses(
-    tree: RepositoryTree, packages: Sequence[PackageManifest], others: Sequence[LoaderUse]
+    survey: Survey, packages: Sequence[PackageManifest], others: Sequence[LoaderUse]
 ) -> Iterator[LoaderUse]:
     """Yield the loaders that the tasks start, and a caveat for each secret that a cached one would lose.
 
@@ -52,22 +53,22 @@ def find_vite_plus_uses(
     """
     if not any("vite-plus" in package.dependencies for package in packages):
         return
-    for task, is_cached in [*_list_tasks(tree, packages), *_list_cached_calls(packages)]:
-        started = list(find_command_uses(tree, task.config, task.command, [task.folder]))
+    for task, is_cached in [*_list_tasks(survey, packages), *_list_cached_calls(packages)]:
+        started = list(find_command_uses(survey, task.config, task.command, [task.folder]))
         yield from started
         if is_cached:
-            for use in [*started, *(use for use in others if _may_run(tree, task, use))]:
-                yield from _list_caveats(tree, task, use)
+            for use in [*started, *(use for use in others if _may_run(survey, task, use))]:
+                yield from _list_caveats(survey, task, use)
 
 
-def _list_tasks(tree: RepositoryTree, packages: Sequence[PackageManifest]) -> Iterator[tuple[_Task, bool]]:
+def _list_tasks(survey: Survey, packages: Sequence[PackageManifest]) -> Iterator[tuple[_Task, bool]]:
     """Yield each task, and whether it is cached. The workspace's root sets the default, and comes first."""
     defaults: dict[str, str] = {}
-    for folder, names in tree.folders.items():
+    for folder, names in survey.folders.items():
         for config in join_paths(folder, [name for name in names if name.startswith("vite.config.")]):
-            run = _read_run_table(tree.read_text(config))
+            run = _read_run_table(survey.read_text(config))
             defaults[folder] = run.get("cache", "")
-            default = next(filter(None, map(defaults.get, tree.list_parents(folder))), "")
+            default = next(filter(None, map(defaults.get, survey.list_parents(folder))), "")
             by_kind = _read_object(default)
 
             for text in _read_object(run.get("tasks", "")).values():
@@ -99,9 +100,9 @@ def _make_task(config: str, options: Mapping[str, str]) -> _Task:
     return _Task(config, folder, " && ".join([command, *scripts]), [*_PASSED_TO_ALL, *patterns])
 
 
-def _may_run(tree: RepositoryTree, task: _Task, use: LoaderUse) -> bool:
+def _may_run(survey: Survey, task: _Task, use: LoaderUse) -> bool:
     """Whether a task starts a framework, or code that may call a loader. Vite asks Vite+ for its variables."""
-    is_nearby = tree.find_project(os.path.dirname(use.evidence)) == tree.find_project(task.folder)
+    is_nearby = survey.find_project(os.path.dirname(use.evidence)) == survey.find_project(task.folder)
     if use.loader in ("", "vite") or not is_nearby:
         return False
     words = task.command.split()
@@ -112,16 +113,16 @@ def _may_run(tree: RepositoryTree, task: _Task, use: LoaderUse) -> bool:
 
     # A script that imports none of the project's files calls only its own loader.
     scripts = [path for path in join_paths(task.folder, words) if path.rpartition(".")[2] in LANGUAGES]
-    texts = map(tree.read_text, scripts)
+    texts = map(survey.read_text, scripts)
     stands_alone = bool(scripts) and all(text and not re.search(r"""["'](?:\.\.?/|@/|~/|#)""", text) for text in texts)
     return use.evidence in scripts or not stands_alone
 
 
-def _list_caveats(tree: RepositoryTree, task: _Task, use: LoaderUse) -> Iterator[LoaderUse]:
-    for path in tree.dotenv_files:
+def _list_caveats(survey: Survey, task: _Task, use: LoaderUse) -> Iterator[LoaderUse]:
+    for path in survey.dotenv_files:
         if not any(match_path(path, pattern) for pattern in use.paths):
             continue
-        names = index_lines(tree.read_text(path))
+        names = index_lines(survey.read_text(path))
         unlisted = frozenset(name for name in names if not task.gets(name))
         if unlisted:
             yield LoaderUse("", task.config, (path,), _UNLISTED._replace(variables=unlisted))

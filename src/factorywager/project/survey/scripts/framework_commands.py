@@ -9,7 +9,7 @@ from itertools import islice
 from typing import Final
 
 from factorywager.model.paths import make_relative_path
-from factorywager.project.survey.files import MAX_ENTRIES, read_source, remove_comments
+from factorywager.project.survey.files import NEARBY, read_text, remove_comments
 from factorywager.project.survey.mode_files import is_mentioned, list_sources
 
 from .next_dev import find_only_command, has_only_options
@@ -37,14 +37,14 @@ def starts_only_build(argv: Sequence[str], directory: str) -> bool:
 def read_app_code(directory: str, top: str) -> str:
     """Return the JavaScript that the framework may run, as far as it mentions dotenv files. Scripts do not count."""
     paths = [path for path in list_sources(directory, top) if path.endswith(_SUFFIXES)]
-    configuration = "\n".join(read_source(path) for path in paths if ".config." in os.path.basename(path))
+    configuration = "\n".join(read_text(path) for path in paths if ".config." in os.path.basename(path))
 
     texts = []
-    for path in islice(paths, MAX_ENTRIES):
+    for path in islice(paths, NEARBY.folder_entries):
         folder = make_relative_path(path, directory).split(os.sep)[0]
         if folder in _SCRIPT_FOLDERS and f"{folder}/" not in configuration:
             continue
-        text = read_source(path)
+        text = read_text(path)
         if ".env" in text.replace("process.env", "") or "loadEnv(" in text:
             texts.append(remove_comments(text))
     return "\n".join(texts)

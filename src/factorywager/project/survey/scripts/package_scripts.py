@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
-from factorywager.project.survey.files import get_table, read_json
+from factorywager.project.survey.packages import read_scripts
 
 PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
 RUNS_IN_PACKAGES: Final = (
@@ -47,17 +46,6 @@ class ScriptCall(NamedTuple):
     def is_plain(self) -> bool:
         """Whether every package manager and every shell makes the same command of it."""
         return not self.other_words and re.fullmatch(_PLAIN_WORDS, self.text) is not None
-
-
-def read_package(directory: str) -> dict[str, Any]:
-    """The contents of a folder's package.json; none if it is missing or invalid, which the package manager reports."""
-    return get_table(read_json(os.path.join(directory, "package.json")))
-
-
-def read_scripts(directory: str) -> dict[str, str]:
-    """Return the scripts of a folder's package.json, by their names."""
-    scripts = get_table(read_package(directory), "scripts")
-    return {name: text for name, text in scripts.items() if isinstance(text, str)}
 
 
 def find_script_call(words: Sequence[str], directory: str) -> ScriptCall | None:

@@ -5,11 +5,10 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Sequence
-from itertools import islice
 from typing import Final
 
 from factorywager.project.location import is_within
-from factorywager.project.survey.files import MAX_ENTRIES, MAX_FOLDERS, walk_sources
+from factorywager.project.survey.files import NEARBY, Survey
 
 from .command_steps import Step, split_command
 from .programs import is_test_step
@@ -64,7 +63,8 @@ def find_app(path: str, root: str) -> str:
 def list_app_test_files(root: str) -> list[str]:
     """Return the paths of the files such as ``.env.test`` in the folders below a root."""
     paths = []
-    for folder in islice(walk_sources(root, MAX_ENTRIES), 1, MAX_FOLDERS):
-        if _NOT_APPS.isdisjoint(folder.path.removeprefix(root).split(os.sep)):
-            paths += [os.path.join(folder.path, name) for name in _TEST_FILES if name in folder.files]
+    for path in Survey(root, NEARBY).list_files(_TEST_FILES.__contains__):
+        folder = os.path.dirname(path)
+        if folder != root and _NOT_APPS.isdisjoint(folder.removeprefix(root).split(os.sep)):
+            paths.append(path)
     return paths

@@ -9,9 +9,10 @@ from typing import Final
 
 from factorywager.model.paths import format_path, make_relative_path
 from factorywager.project.survey.files import should_search_folder
+from factorywager.project.survey.packages import read_package
 
 from .command_steps import find_only_step
-from .package_scripts import RUNS_IN_PACKAGES, find_scripts, leaves_package, read_package
+from .package_scripts import RUNS_IN_PACKAGES, find_scripts, leaves_package
 
 _RUNS_AT_ROOT: Final = r"//#|--include-workspace-root|-iwr"
 _SELECTOR: Final = (
@@ -52,7 +53,7 @@ def list_selected_packages(line: str, directory: str, root: str) -> list[str]:
         folders[os.path.basename(package)] = package
     for package in packages:
         folders[make_relative_path(package, directory)] = package
-        folders[os.path.normpath(str(read_package(package).get("name")))] = package
+        folders[os.path.normpath(read_package(package).name or package)] = package
 
     excluded = {os.path.normpath(selector[1:]) for selector in selectors if selector.startswith("!")}
     included = {os.path.normpath(selector) for selector in selectors if not selector.startswith("!")}
@@ -65,10 +66,7 @@ def list_selected_packages(line: str, directory: str, root: str) -> list[str]:
 
 def depends_on(package: str, other: str) -> bool:
     """Whether one package lists another, whose tasks Turborepo or Nx may then run first."""
-    manifest = read_package(package)
-    name = read_package(other).get("name")
-    tables = [manifest.get(key) for key in ("dependencies", "devDependencies")]
-    return isinstance(name, str) and any(isinstance(table, dict) and name in table for table in tables)
+    return read_package(other).name in read_package(package).dependencies
 
 
 def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
