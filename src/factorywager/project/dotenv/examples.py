@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
-from factorywager.project.survey.files import WHOLE, read_folder
 
 from .syntax.file_names import LOCAL_SUFFIX, find_file_mode, list_examples_of
 
@@ -34,7 +33,7 @@ def find_examples(layout: DotenvLayout, paths: Sequence[str]) -> dict[str, str]:
         base_path = path.removesuffix(LOCAL_SUFFIX)
         stems = [path] if base_path in paths or os.path.lexists(base_path) else [path, base_path]
         folder = os.path.dirname(path)
-        beside = read_folder(folder, WHOLE).list_files()
+        beside = layout.nearby.list_folder(folder)
         examples = [example for stem in stems for example in list_examples_of(stem, beside)]
         if usable := [example for example in examples if os.path.isfile(example) and is_in_repository(layout, example)]:
             example_by_path[path] = usable[0]

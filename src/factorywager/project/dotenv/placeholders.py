@@ -8,7 +8,6 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.survey.files import read_text, remove_comments
-from factorywager.project.survey.mode_files import list_sources
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout
@@ -35,7 +34,7 @@ def _split_scripts(layout: DotenvLayout) -> Iterator[tuple[str, str, str]]:
     """Yield the path of each script that loads a dotenv file, and its text before and after that."""
     if not any(loader.is_script for loader in layout.loaders):
         return
-    for path in list_sources(layout.table.directory, layout.search_root):
+    for path in layout.nearby.sources:
         text = remove_comments(read_text(path)) if path.endswith(_SCRIPT_SUFFIXES) else ""
         if start := re.match(_UNTIL_LAST_LOAD, f"\n{text}"):
             yield path, start[0], start.string[start.end() :]

@@ -141,10 +141,7 @@ def may_load_base_files(layout: DotenvLayout, argv: Sequence[str], loader: str) 
 
 @lru_cache(maxsize=1)
 def _read_texts_with_dotenv(layout: DotenvLayout) -> list[str]:
-    from factorywager.project.survey.mode_files import list_sources
-
-    paths = list_sources(layout.table.directory, layout.search_root)
-    return [remove_comments(text) for text in map(read_text, paths) if ".env" in text]
+    return [remove_comments(text) for text in map(read_text, layout.nearby.sources) if ".env" in text]
 
 
 def _may_load_profile(layout: DotenvLayout, text: str) -> bool:

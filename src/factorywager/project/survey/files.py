@@ -287,6 +287,11 @@ def should_search_folder(folder: str) -> bool:
     return folder in _SEARCHED_HIDDEN if folder.startswith(".") else folder not in _NOT_SEARCHED
 
 
+def is_makefile(name: str) -> bool:
+    """Whether make reads a file of this name."""
+    return name.lower().endswith(("makefile", ".mk"))
+
+
 def is_project_file(name: str) -> bool:
     """Whether a file of this name marks the folder of an app or a package."""
     return re.fullmatch(_PROJECT_FILE, name) is not None

@@ -54,7 +54,7 @@ def _list_setters(layout: DotenvLayout, variable: str) -> list[str]:
 
     rivals = [file for file in layout.find_rivals(variable, base) if is_loaded_in(file.path, folder, {TEST})]
     paths = [file.path for file in rivals if file.lines[variable].unquoted != base.lines[variable].unquoted]
-    defaults = layout.find_default_setters(variable, in_tests=True)
+    defaults = layout.nearby.find_default_setters(variable, in_tests=True)
     return [*paths, *(path for path in defaults if is_test_path(path, folder))]
 
 

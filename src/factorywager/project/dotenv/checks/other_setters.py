@@ -49,7 +49,7 @@ def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[S
         losing_paths = [] if can_expand_references else _list_competing_paths(layout, name)
 
         # A default in code keeps its value if the line is a working reference, and `run` knows of a default.
-        known_to_run = layout.find_default_setters(name)
+        known_to_run = layout.nearby.find_default_setters(name)
         is_default_kept = can_expand_references and line.form == "reference" and known_to_run
         if name in setters and not is_default_kept:
             losing_paths.append(setters[name])
@@ -62,7 +62,7 @@ def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[S
     for path, hidden in names_by_path.items():
         if can_expand_references:
             fix = "run `fw import` to prevent it"
-        elif path in setters.values() and path not in layout.find_default_setters(hidden[0], in_tests=True):
+        elif path in setters.values() and path not in layout.nearby.find_default_setters(hidden[0], in_tests=True):
             fix = "run `fw import`, so that `fw run` takes that file into account"
         else:
             fix = "to accept this, add the file to `hides` under [dotenv] in factorywager.toml"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from factorywager.model import Secret
@@ -36,9 +35,8 @@ def open_library_lines(resolver: Resolver) -> LibraryLines | None:
 def _may_have_further_files(layout: DotenvLayout) -> bool:
     read_paths = {file.path for file in layout.imported if file.mode is None}
     for folder in {os.path.dirname(layout.resolve_path(path)) for path in layout.table.files}:
-        with suppress(OSError):
-            names = [name for name in os.listdir(folder) if ".env" in name and not is_example(name)]
-            if any(os.path.join(folder, name) not in read_paths for name in names):
+        for path in layout.nearby.list_folder(folder):
+            if ".env" in os.path.basename(path) and not is_example(path) and path not in read_paths:
                 return True
     return False
 

@@ -13,7 +13,7 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from .commands import is_makefile
+from factorywager.project.survey.files import is_makefile
 
 _EXPORT: Final = re.compile(
     r"(?<![\w./-])(?P<command>export|env|(?:declare|typeset) +-g?xg?)[ \t]+(?P<arguments>(?:[\w=-]+ +){0,8})"

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from factorywager.project.survey.files import Survey, join_paths
+from factorywager.project.survey.files import Survey, is_makefile, join_paths
 from factorywager.project.survey.recorded_loaders import PROCFILE_COMMAND, PROCFILE_LOADERS
 
 from .code import MODE_FILES, OVERRIDDEN, STANDARD_FILES
@@ -95,11 +95,6 @@ PROCFILE_RUNNER: Final = Caveat(
     "obstacle",
     reference_pattern=".",
 )
-
-
-def is_makefile(name: str) -> bool:
-    """Whether make reads a file of this name."""
-    return name.lower().endswith(("makefile", ".mk"))
 
 
 def expand_variables(text: str) -> str:

@@ -11,11 +11,11 @@ from typing import Final, NamedTuple
 from factorywager.flow.progress import track_search
 from factorywager.matching.gitignore import IgnoreRules
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
-from factorywager.project.survey.files import Survey, decode_text, is_template, match_path
+from factorywager.project.survey.files import Survey, decode_text, is_makefile, is_template, match_path
 
 from .bare_exports import ExportPipeline, find_export_pipelines, is_only_for_fw
 from .code import LANGUAGES, WRITE_MODE, is_test_file
-from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile
+from .commands import SEPARATOR, expand_variables, find_script_uses
 from .paths import mask_variables, strip_comments
 
 # Prose, data, generated files, ignore lists, and CI, which does not have the developer's dotenv files.

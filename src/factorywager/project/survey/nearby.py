@@ -1,0 +1,194 @@
+"""`NearbySurvey`: what `run`, `get` and `export` may find out about the files around one ``[dotenv]`` table.
+
+The import records what it finds. These short searches protect tests from a default or a file that was added later.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from functools import cached_property
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from factorywager.model.paths import identify_path
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_example, is_dotenv_name
+from factorywager.project.location import is_within
+
+from .files import (
+    MAX_SOURCE_FILES,
+    NEARBY,
+    WHOLE,
+    WIDE,
+    YAML_SUFFIXES,
+    Folder,
+    Survey,
+    is_makefile,
+    join_paths,
+    list_parents,
+    may_set_defaults,
+    read_folder,
+    read_text,
+    remove_comments,
+)
+
+if TYPE_CHECKING:
+    from factorywager.project.manifest.compiled import DotenvTable
+
+# How the names of the files begin that configure test runners and Compose.  Every run looks for defaults in these.
+_CONFIG_PREFIXES: Final = (
+    "conftest.", "pytest.", "pyproject.", "tox.", "setup", "phpunit.", "bootstrap.", "package.json", "composer.json",
+    "jest.", "vitest.", "playwright.", "Makefile", "spec_helper.", "test_helper.", "rails_helper.", "main_test.",
+    "compose.", "compose-", "docker-compose",
+)  # fmt: skip
+
+
+class NearbySurvey:
+    """The files around a table. Each search happens once, when it is first needed.
+
+    Args:
+        top: the root of the repository or project; no folder above it is searched.
+        folders: further folders whose files count.
+    """
+
+    def __init__(self, table: DotenvTable, top: str, folders: Sequence[str]) -> None:
+        self.table = table
+        self._top = top
+        self._folders = folders
+        self._defaults: dict[str, set[str]] = {}  # the variables that each file of code gives a default
+
+    @cached_property
+    def paths(self) -> Sequence[str]:
+        """The files in the table's folder, one level below it, above it, and wherever the manifest points."""
+        directory = self.table.directory
+        own = read_folder(directory)
+        below = own.list_searched_folders()[: NEARBY.folders]
+        others = dict.fromkeys([*below, *self._folders, *list_parents(directory, self._top)])
+        del others[directory]
+
+        paths = [path for folder in (own, *map(read_folder, others)) for path in _select_files(folder)]
+        return list(dict.fromkeys([*paths, *self._listed]))
+
+    @cached_property
+    def sources(self) -> Sequence[str]:
+        """The paths of the code, scripts and configuration above the table's folder, and then below it."""
+        from .mode_files import list_sources
+
+        return list(list_sources(self.table.directory, self._top))
+
+    @cached_property
+    def mentions(self) -> str:
+        """The text of the `sources` that mention dotenv files, for `mode_files.is_mentioned`."""
+        from .mode_files import collect_mentions
+
+        return collect_mentions(self.table.directory, self._top)
+
+    def names_mode(self, mode: str | None) -> bool:
+        """Whether code or scripts may load the file of a mode."""
+        from .mode_files import is_mentioned
+
+        return mode is not None and is_mentioned(mode, self.mentions)
+
+    def spells_out_mode(self, mode: str | None) -> bool:
+        """Whether code or scripts have the very name of a mode's file, unlike a loader that goes by the mode."""
+        from .mode_files import is_spelled_out
+
+        return mode is not None and is_spelled_out(mode, self._code)
+
+    def find_default_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
+        """The paths of the files that give a variable a default: those of the manifest, and configuration nearby.
+
+        Args:
+            in_tests: whether to read the tests nearby as well, which takes longer.
+        """
+        sources = self._configuration | self._tests if in_tests else self._configuration
+        if not (paths := [path for path, text in sources.items() if name in text]):
+            return []
+        from .defaults import find_defaults, is_served_by_dotenv
+
+        imported_paths = join_paths(self.table.directory, self.table.files)
+        paths = [path for path in paths if may_set_defaults(path) and not is_served_by_dotenv(path, imported_paths)]
+        for path in paths:
+            if path not in self._defaults:
+                self._defaults[path] = find_defaults(path, self.table.directory, sources[path])
+        return [path for path in paths if name in self._defaults[path]]
+
+    def read_yaml_files(self) -> dict[str, str]:
+        """The texts of the Compose files nearby, and of any other YAML files that the manifest lists."""
+        return {path: text for path, text in self._configuration.items() if path.endswith(YAML_SUFFIXES)}
+
+    def list_folder(self, folder: str) -> list[str]:
+        """Return the paths of the files in one folder."""
+        return read_folder(folder, WHOLE).list_files()
+
+    def list_examples(self, folder: str) -> list[str]:
+        """Return the paths of the files such as ``.env.example`` in one folder."""
+        return list(filter(is_dotenv_example, _select_files(read_folder(folder))))
+
+    def list_dotenv_files(self) -> list[str]:
+        """Return the dotenv files in the repository's first folders, also those of other apps."""
+        return Survey(self._top, NEARBY).dotenv_files
+
+    def read_makefiles(self) -> dict[str, str]:
+        """Return the text of each of the repository's own makefiles, without comments."""
+        paths = Survey(identify_path(self._top), WIDE).list_files(is_makefile)
+        return {path: remove_comments(read_text(path)) for path in paths}
+
+    @cached_property
+    def compose_words(self) -> set[str]:
+        """The words in all of the repository's Compose files; none if it is too large to search."""
+        survey = Survey(self._top, WIDE)
+        if survey.is_partial:
+            return set()
+        return set(re.findall(r"\w+", "\n".join(map(_read_compose_file, survey.list_files()))))
+
+    @cached_property
+    def _listed(self) -> Sequence[str]:
+        return join_paths(self.table.directory, self.table.others)
+
+    @cached_property
+    def _code(self) -> str:
+        from .mode_files import collect_mentions
+
+        return collect_mentions(self.table.directory, self._top, counts_frameworks=False)
+
+    @cached_property
+    def _configuration(self) -> dict[str, str]:
+        """The text of each file that every run searches for defaults, by path."""
+        listed = [path for path in self._listed if not is_dotenv_name(os.path.basename(path))]
+        nearby = [path for path in self.paths if os.path.basename(path).startswith(_CONFIG_PREFIXES)]
+        paths = [*listed, *nearby[:MAX_SOURCE_FILES]]
+        return {path: read_text(path) for path in paths if is_within(path, self._top)}
+
+    @cached_property
+    def _tests(self) -> dict[str, str]:
+        from .scripts.modes import is_test_path
+
+        paths = (path for path in self.paths if may_set_defaults(path) and is_within(path, self.table.directory))
+        tests = (path for path in paths if is_test_path(path, self.table.directory))
+        return {path: read_text(path) for path in islice(tests, MAX_SOURCE_FILES)}
+
+
+def _read_compose_file(path: str) -> str:
+    """The text of a file that Compose may read, whatever its name is; empty for any other."""
+    if not path.endswith(YAML_SUFFIXES) or path.endswith(".gitlab-ci.yml"):  # GitLab has `include` too
+        return ""
+    text = read_text(path)
+    if re.search(r"(?m)^[ \t]+_defaults:", text):  # Symfony's services.yaml
+        return ""
+    # Compose's services are a mapping. Those of Render, DigitalOcean and Travis are a list.
+    is_compose = re.search(r"(?m)^(?:include:|services:(?!(?>\s|#.*)*+[-\[]))", text)
+    return text if is_compose else ""
+
+
+def _select_files(folder: Folder) -> list[str]:
+    """The paths of the dotenv files, configuration and tests in a folder."""
+    if _is_env_or_test_name(os.path.basename(folder.path)):
+        return folder.list_files()
+    return folder.list_files(lambda name: name.startswith(_CONFIG_PREFIXES) or _is_env_or_test_name(name))
+
+
+def _is_env_or_test_name(name: str) -> bool:
+    name = name.lower()
+    return "env" in name or ".vars" in name or "test" in name or "spec" in name
