@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.project.survey.env_reads import compose
 from factorywager.project.survey.env_reads.env_read import is_ambient_variable
 from factorywager.project.survey.env_reads.languages import find_reader
 from harness.command_line import CommandLine
@@ -309,7 +310,7 @@ OTHERS = {
 
 
 def _uses(file: str, text: str) -> dict[str, tuple[int, bool]]:
-    read = find_reader(file, text[:100])
+    read = compose.find_reads if file == "compose.yaml" else find_reader(file, text[:100])
     assert read is not None
     return {use.name: (use.line, use.optional) for use in read(text)}
 

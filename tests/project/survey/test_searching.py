@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from factorywager.project.survey.files import may_set_defaults, read_source, should_search_folder
+from factorywager.project.survey.files import may_set_defaults, read_text, should_search_folder
 from factorywager.project.survey.mode_files import collect_mentions, is_mentioned
 from factorywager.project.survey.scripts.workspaces import list_started_packages
 
@@ -83,8 +83,8 @@ def test_dependencies_and_build_output_are_not_searched() -> None:
     assert list(filter(should_search_folder, [*own, *others, ".git"])) == own
 
 
-def test_read_source_returns_an_empty_string_for_an_unreadable_path(shop: Checkout) -> None:
-    assert [read_source(path) for path in ("missing.py", ".git", "a\0.py")] == [""] * 3
+def test_read_text_returns_an_empty_string_for_an_unreadable_path(shop: Checkout) -> None:
+    assert [read_text(path) for path in ("missing.py", ".git", "a\0.py")] == [""] * 3
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from factorywager.model.paths import identify_path
 from factorywager.project import value_files
 from factorywager.project.dotenv.syntax.file_names import is_backup_copy, is_example
 from factorywager.project.location import MANIFEST_NAME
-from factorywager.project.survey.env_reads.languages import find_reader, is_compose
+from factorywager.project.survey.env_reads.languages import find_reader
 from factorywager.project.survey.variable_usage import find_env_reads, find_reads_in_file
 
 from . import foreign_manifests, varlock, wrangler
@@ -114,9 +114,7 @@ def _add_file(
         yield from _add_foreign_manifest(drafts, name, path, deadline, on_skip)
     elif name == _DIRENV:
         yield from _add_direnv_script(drafts, path, deadline, on_skip)
-    elif is_compose(name) or (
-        not dotenv.recognizes(name) and name != MANIFEST_NAME and find_reader(name, "") is not None
-    ):
+    elif not dotenv.recognizes(name) and name != MANIFEST_NAME and find_reader(name, "") is not None:
         yield from value_files.read_raw(path, deadline)  # reports what cannot be read
         for use in find_reads_in_file(path):
             drafts.add_code_read(f"{path}:{use.line}", use)

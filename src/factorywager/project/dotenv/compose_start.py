@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import CorruptError
-from factorywager.formats.compose import ComposeService, list_values, parse_services
+from factorywager.formats.compose import DEFAULT_FILES, ComposeService, list_values, parse_services
 from factorywager.model.paths import get_current_directory, identify_path
 from factorywager.project.survey.files import read_text
 from factorywager.project.survey.scripts.command_steps import find_certain_step
@@ -17,7 +17,6 @@ from factorywager.project.survey.scripts.command_steps import find_certain_step
 if TYPE_CHECKING:
     from .layout import DotenvLayout
 
-_DEFAULT_FILES: Final = ("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml")
 # These two are from `docker compose --help`, and that of `up` and `run`.
 _OPTIONS_WITH_VALUE: Final = (
     "-f", "--file", "-p", "--project-name", "--profile", "--env-file", "--project-directory", "--ansi", "--progress",
@@ -103,8 +102,8 @@ def _parse_arguments(words: Sequence[str]) -> tuple[dict[str, list[str]], list[s
 
 
 def _find_default_files() -> list[str]:
-    main_files = [name for name in _DEFAULT_FILES if os.path.isfile(name)]
-    overrides = [name.replace(".y", ".override.y") for name in _DEFAULT_FILES]
+    main_files = [name for name in DEFAULT_FILES if os.path.isfile(name)]
+    overrides = [name.replace(".y", ".override.y") for name in DEFAULT_FILES]
     override_files = [name for name in overrides if os.path.isfile(name)]
     if len(main_files) != 1 or len(override_files) > 1:
         raise _UncertainError

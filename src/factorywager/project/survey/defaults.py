@@ -12,12 +12,15 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from .compose import is_compose_file
 from .files import (
     CODE_SUFFIXES,
+    WHOLE,
     YAML_SUFFIXES,
     Survey,
     identify_runner,
     may_set_defaults,
+    read_folder,
     read_text,
     remove_comments,
 )
@@ -108,10 +111,9 @@ def is_served_by_dotenv(path: str, imported: Collection[str]) -> bool:
 def find_defaults(path: str, directory: str, text: str) -> set[str]:
     """The variables to which a file's text gives a default.  In a test, so does reading one with a fallback."""
     text = remove_comments(text)
+    if is_compose_file(path, text):
+        return _collect_names([_IN_COMPOSE], text)
     if path.endswith(YAML_SUFFIXES):
-        is_compose = re.search("(?m)^services:", text) is not None and not os.path.basename(path).startswith(".")
-        if is_compose:
-            return _collect_names([_IN_COMPOSE], text)
         from .tasks.taskfile import prefers_own_values
 
         names = {name for task in _read_tasks(path, text) for name in task.variables}
@@ -193,3 +195,9 @@ def _walk(top: str) -> Iterator[str]:
 
     for folder, names in track_search(Survey(top).folders.items()):
         yield from (os.path.join(folder, name) for name in filter(may_set_defaults, names))
+
+
+def list_compose_defaults(folder: str) -> set[str]:
+    """Return the variables to which the YAML files in a folder give a default."""
+    paths = read_folder(folder, WHOLE).list_files(lambda name: name.endswith(YAML_SUFFIXES))
+    return {name for path in paths for name in find_defaults(path, folder, read_text(path))}

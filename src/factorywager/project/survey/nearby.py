@@ -138,10 +138,17 @@ class NearbySurvey:
     @cached_property
     def compose_words(self) -> set[str]:
         """The words in all of the repository's Compose files; none if it is too large to search."""
+        from .compose import is_compose_file
+
         survey = Survey(self._top, WIDE)
         if survey.is_partial:
             return set()
-        return set(re.findall(r"\w+", "\n".join(map(_read_compose_file, survey.list_files()))))
+
+        words = set()
+        for path in survey.list_files(lambda name: name.endswith(YAML_SUFFIXES)):
+            if is_compose_file(path, text := read_text(path)):
+                words.update(re.findall(r"\w+", text))
+        return words
 
     @cached_property
     def _listed(self) -> Sequence[str]:
@@ -168,18 +175,6 @@ class NearbySurvey:
         paths = (path for path in self.paths if may_set_defaults(path) and is_within(path, self.table.directory))
         tests = (path for path in paths if is_test_path(path, self.table.directory))
         return {path: read_text(path) for path in islice(tests, MAX_SOURCE_FILES)}
-
-
-def _read_compose_file(path: str) -> str:
-    """The text of a file that Compose may read, whatever its name is; empty for any other."""
-    if not path.endswith(YAML_SUFFIXES) or path.endswith(".gitlab-ci.yml"):  # GitLab has `include` too
-        return ""
-    text = read_text(path)
-    if re.search(r"(?m)^[ \t]+_defaults:", text):  # Symfony's services.yaml
-        return ""
-    # Compose's services are a mapping. Those of Render, DigitalOcean and Travis are a list.
-    is_compose = re.search(r"(?m)^(?:include:|services:(?!(?>\s|#.*)*+[-\[]))", text)
-    return text if is_compose else ""
 
 
 def _select_files(folder: Folder) -> list[str]:

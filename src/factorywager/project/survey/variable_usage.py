@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Final, NamedTuple
 
 from factorywager.errors import CorruptError, FactoryWagerError
@@ -16,29 +18,17 @@ from factorywager.project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
 from factorywager.project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from factorywager.project.manifest.compiled import Manifest
 from factorywager.project.manifest.composing import list_inputs
-from factorywager.system.files.descriptor import is_link
 from factorywager.system.files.reading import convert_to_utf8, decode_file_text, read_regular_file
 
+from .compose import has_compose_name, is_compose_file
 from .env_reads import compose
 from .env_reads.env_read import EnvRead, is_ambient_variable
-from .env_reads.languages import find_reader, is_compose
+from .env_reads.languages import find_reader
+from .files import YAML_SUFFIXES, Folder, Limits, Survey, join_paths, read_text
 
 _MAX_BYTES: Final = 1 << 20  # bytes of a file; what is longer was not written by hand
-
-# Directories that tools make, or that hold other projects' programs.
-_SKIPPED_DIRECTORIES: Final = frozenset(
-    {
-        "node_modules",
-        "bower_components",
-        "vendor",
-        "site-packages",
-        "__pycache__",
-        "dist",
-        "build",
-        "target",
-        "coverage",
-    }
-)
+# A skipped program would make its variables look unused, so there is no end, and submodules count too.
+_LIMITS: Final = Limits(sys.maxsize, sys.maxsize, sys.maxsize, marks=("pyvenv.cfg",))
 
 
 class LocatedRead(NamedTuple):
@@ -66,60 +56,55 @@ def find_env_reads(
     Args:
         skip: is called with each file that cannot be parsed, as a path from the directory, and the reason.
     """
-    count = 0
-    skipped: set[str] = set()  # several Compose files may include the same one
     rules = ExclusionRules((), (GITIGNORE, FWIGNORE))
     rules.set_root(directory)
+    survey = Survey(directory, _LIMITS, partial(_choose_folders, rules))
 
-    pending = [(directory, "")]
-    while pending:
-        current, project = pending.pop()
-        try:
-            with os.scandir(current) as listing:
-                entries = sorted(listing, key=lambda entry: entry.name)
-        except OSError:
-            continue
+    projects = {directory: ""}
+    for folder in list(survey.folders)[1:]:
+        is_project = has_manifest(folder, set(survey.folders[folder]))
+        projects[folder] = make_relative_path(folder, directory) if is_project else projects[os.path.dirname(folder)]
 
-        names = {entry.name for entry in entries}
-        if current != directory and _is_skipped_directory(current, names):
-            continue
-        rules.enter_directory(current, names)
-        if current != directory and has_manifest(current, names):
-            project = make_relative_path(current, directory)
+    paths = [path for path in survey.list_files() if not rules.check_excluded(path, False)]
+    paths.sort(key=lambda path: os.path.dirname(path).split(os.sep))
 
-        subdirectories = []
-        for entry in entries:
-            if is_link(entry):
+    seen: set[tuple[str, str]] = set()  # several Compose files may include the same one
+    for count, found in enumerate(paths, 1):
+        progress(Progress("scanning source code", count))
+        project = projects[os.path.dirname(found)]
+        for path in (found, *_list_included(found)):
+            if (path, project) in seen:
                 continue
-            if entry.is_dir():
-                if not entry.name.startswith(".") and not rules.check_excluded(entry.path, True):
-                    subdirectories.append((entry.path, project))
-            elif entry.is_file() and not rules.check_excluded(entry.path, False):
-                count += 1
-                progress(Progress("scanning source code", count))
-                paths = [entry.path]
-                if is_compose(entry.name):
-                    paths += _list_included(entry.path)
-                for path in paths:
-                    relative = make_relative_path(path, directory)
-                    try:
-                        yield from (
-                            LocatedRead(relative, use, project)
-                            for use in find_reads_in_file(path, is_included=path != entry.path)
-                        )
-                    except CorruptError as error:
-                        if path not in skipped:
-                            skip(relative, error)
-                        skipped.add(path)
-        pending += reversed(subdirectories)
+            if path != found or _is_compose(path):
+                seen.add((path, project))
+
+            relative = make_relative_path(path, directory)
+            try:
+                for read in find_reads_in_file(path, is_included=path != found):
+                    yield LocatedRead(relative, read, project)
+            except CorruptError as error:
+                skip(relative, error)
+
+
+def _choose_folders(rules: ExclusionRules, folder: Folder) -> Iterator[str]:
+    """Yield the folders that are not hidden or ignored."""
+    rules.enter_directory(folder.path, set(folder.files))
+    for path in folder.list_searched_folders():
+        if not os.path.basename(path).startswith((".", "bower_components")) and not rules.check_excluded(path, True):
+            yield path
+
+
+def _is_compose(path: str) -> bool:
+    return path.endswith(YAML_SUFFIXES) and is_compose_file(path, read_text(path, _MAX_BYTES))
 
 
 def _list_included(path: str) -> Iterator[str]:
-    """The files that a compose file names, except those whose own name shows that they are compose files."""
-    with suppress(OSError, CorruptError):  # `find_reads_in_file` reports invalid YAML
-        for included in compose.list_included_files(decode_file_text(read_regular_file(path, _MAX_BYTES)), path):
-            other = os.path.normpath(os.path.join(os.path.dirname(path), included))
-            if os.path.isfile(other) and not is_compose(os.path.basename(other)):
+    """The files that a Compose file names, except those whose own name shows that they are Compose files."""
+    if not _is_compose(path):
+        return
+    with suppress(CorruptError):  # `find_reads_in_file` reports invalid YAML
+        for other in join_paths(os.path.dirname(path), compose.list_included_files(read_text(path, _MAX_BYTES), path)):
+            if not has_compose_name(other):
                 yield other
 
 
@@ -135,10 +120,10 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
     name = os.path.basename(path)
     try:
         raw = read_regular_file(path, _MAX_BYTES + 1)
-    except OSError:
+    except (OSError, ValueError):  # a path from a Compose file may hold a NUL
         return
 
-    if is_included or is_compose(name):
+    if is_included or _is_compose(path):
         if len(raw) > _MAX_BYTES:
             raise CorruptError(f"{name} is larger than {_MAX_BYTES:,} bytes")
         yield from compose.find_reads(decode_file_text(raw), name)
@@ -160,19 +145,8 @@ def has_manifest(directory: str, names: set[str]) -> bool:
     """Whether a directory with files of these names has a manifest."""
     if MANIFEST_NAME in names or LOCAL_MANIFEST_NAME in names:
         return True
-    if PYPROJECT not in names:
-        return False
-    try:
-        return (
-            re.search(rb"(?m)^\[tool\.factorywager[\].]", read_regular_file(f"{directory}/{PYPROJECT}", _MAX_BYTES))
-            is not None
-        )
-    except OSError:
-        return False
-
-
-def _is_skipped_directory(directory: str, names: set[str]) -> bool:
-    return os.path.basename(directory) in _SKIPPED_DIRECTORIES or "pyvenv.cfg" in names
+    text = read_text(os.path.join(directory, PYPROJECT), _MAX_BYTES) if PYPROJECT in names else ""
+    return re.search(r"(?m)^\[tool\.factorywager[\].]", text) is not None
 
 
 class UndeclaredUse(NamedTuple):

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Iterable
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import GUARD, GUARD_VARIABLE
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from factorywager.project.survey.files import YAML_SUFFIXES, read_text
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -25,17 +23,12 @@ GUARD_EFFECT: Final = "every Compose command now needs `fw run`, also `ps`, `log
 
 def find_names_to_guard(path: str, loaders: Collection[str]) -> set[str]:
     """The variables of a dotenv file that a Compose file beside it gives a default, if Compose is its only loader."""
-    from factorywager.project.survey.defaults import find_defaults
+    from factorywager.project.survey.defaults import list_compose_defaults
 
     folder, name = os.path.split(path)
-    names: set[str] = set()
-    if name == ".env" and loaders and not _list_other_loaders(loaders):
-        with suppress(OSError):
-            for other in (
-                os.path.join(folder, sibling) for sibling in os.listdir(folder) if sibling.endswith(YAML_SUFFIXES)
-            ):
-                names |= find_defaults(other, folder, read_text(other))
-    return names
+    if name != ".env" or not loaders or _list_other_loaders(loaders):
+        return set()
+    return list_compose_defaults(folder)
 
 
 def lift_guards(layout: DotenvLayout, request: DeliveryRequest, delivered: Collection[str]) -> dict[str, str]:

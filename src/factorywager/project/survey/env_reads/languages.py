@@ -30,17 +30,11 @@ _BY_EXTENSION: Final = {
     **dict.fromkeys(("sh", "bash", "zsh", "ksh"), "shell.find_reads"),
 }
 _BY_NAME: Final = {"Rakefile": "ruby.find_reads", "Gemfile": "ruby.find_reads", ".envrc": "shell.find_reads"}
-_COMPOSE: Final = re.compile(r"(?:docker-)?compose(?:[.-][\w.-]+)?\.ya?ml")
 _SPRING: Final = re.compile(r"(?:application|bootstrap)(?:-[\w-]+)?\.(?:ya?ml|properties)")  # and Quarkus, Micronaut
 
 
-def is_compose(file: str) -> bool:
-    """Whether a file is one that compose reads by itself, or beside such a one."""
-    return _COMPOSE.fullmatch(file) is not None
-
-
 def find_reader(file: str, head: str) -> EnvReader | None:
-    """The reader of a file; ``None`` if it has none.
+    """The reader of a file that is not for Compose; ``None`` if it has none.
 
     Args:
         file: its name, without its directory.
@@ -48,9 +42,7 @@ def find_reader(file: str, head: str) -> EnvReader | None:
     """
     named = _BY_NAME.get(file)
     extension = file.rpartition(".")[2].lower() if "." in file.lstrip(".") else ""
-    if named is None and is_compose(file):
-        named = "compose.find_reads"
-    elif named is None and _SPRING.fullmatch(file):
+    if named is None and _SPRING.fullmatch(file):
         named = (
             "configurations.find_properties_reads" if extension == "properties" else "configurations.find_spring_reads"
         )

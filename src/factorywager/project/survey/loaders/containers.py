@@ -11,30 +11,14 @@ from factorywager.errors import CorruptError
 from factorywager.formats.compose import expand_defaults, list_definitions, list_values
 from factorywager.formats.structured.yaml_tree import blank_yaml_comments, read_documents
 from factorywager.model.paths import make_relative_path
-from factorywager.project.survey.files import Survey, is_template, join_paths
-from factorywager.system.files.reading import decode_file_text
+from factorywager.project.survey.compose import has_compose_name, read_compose_text
+from factorywager.project.survey.files import Survey, join_paths
 
 from .paths import parse_dotenv_path
 from .uses import Caveat, LoaderUse
 
-_COMPOSE: Final = re.compile(r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml")
-
 _UNREADABLE: Final = "; check that its containers still get the secrets from {file}"
 _RAW: Final = Caveat("{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets")
-
-
-def read_compose_text(survey: Survey, path: str, sign: bytes = b"env_file") -> str:
-    """The text of a Compose file; empty for any other file.
-
-    Args:
-        sign: a pattern that shows, beside ``services:``, that a file with an unusual name is one.
-    """
-    name = os.path.basename(path)
-    if not name.endswith((".yml", ".yaml")) or is_template(name) or "lock" in name:
-        return ""
-    raw = survey.read_bytes(path)
-    is_compose = _COMPOSE.fullmatch(name) or (b"services:" in raw and re.search(sign, raw))
-    return decode_file_text(raw) if is_compose else ""
 
 
 def find_compose_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
@@ -42,6 +26,9 @@ def find_compose_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
     folder = os.path.dirname(path)
     text = read_compose_text(survey, path)
     if not text:
+        return
+    # A file such as stack.yml may be for `docker stack deploy`, which ignores the .env beside it.
+    if not has_compose_name(path) and "env_file" not in text:
         return
 
     try:

@@ -6,37 +6,27 @@ import os
 import posixpath
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from typing import Any, Final
 
-from factorywager.errors import CorruptError
-from factorywager.formats.compose import ComposeService, expand_defaults, is_default_file, list_values, parse_services
+from factorywager.formats.compose import ComposeService, expand_defaults, is_default_file, list_values
 from factorywager.formats.dockerfile import list_copied_files, locate_copies
 from factorywager.formats.structured.yaml_tree import blank_yaml_comments
 from factorywager.model.paths import make_relative_path
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.location import is_within
+from factorywager.project.survey.compose import read_compose_text
 from factorywager.project.survey.files import Survey, join_paths
-from factorywager.project.survey.loaders.containers import read_compose_text
 
 from .record import BrokenStart, list_files_below
 
 # These mount the project for its static files or data, and do not run the app.
 _SERVER_IMAGE: Final = re.compile(r"(?:.*/)?(?:nginx|caddy|httpd|traefik|postgres|mysql|mariadb|mongo|redis)(?::.*)?")
-_SERVICE_KEY: Final = rb"(?m)^[ \t]+(?:image|build|volumes|env_file):"
 # For a teammate whose .env is elsewhere or lacks the secret, ${NAME} would be empty, and ${NAME:?} would stop Compose.
 _CONTAINER: Final = (
     "the container has its own copy of {file}, and will not get {all_names} from it; list each one, without a value, "
     "under the service's `environment`, and start Compose with `{run}`"
 )
 BUILD_ADVICE: Final = "; a build step that needs one must get it as a build secret"
-
-
-def list_services(survey: Survey, path: str) -> list[ComposeService]:
-    """The services of a file; none if it is not a valid Compose file."""
-    with suppress(CorruptError):  # `find_compose_uses` reports it
-        return parse_services(path, read_compose_text(survey, path, _SERVICE_KEY))
-    return []
 
 
 def is_for_dev_container(path: str) -> bool:
@@ -46,7 +36,7 @@ def is_for_dev_container(path: str) -> bool:
 
 def read_compose_files(survey: Survey, paths: Iterable[str]) -> dict[str, str]:
     """The text of each Compose file among these paths, without comments."""
-    texts = {path: read_compose_text(survey, path, _SERVICE_KEY) for path in paths}
+    texts = {path: read_compose_text(survey, path) for path in paths}
     return {path: blank_yaml_comments(text) for path, text in texts.items() if text}
 
 

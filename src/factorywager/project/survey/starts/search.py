@@ -6,13 +6,14 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from factorywager.formats.compose import ComposeService
+from factorywager.formats.compose import ComposeService, list_valid_services
 from factorywager.formats.dockerfile import is_dockerfile, list_copied_files
+from factorywager.project.survey.compose import read_compose_text
 from factorywager.project.survey.files import Survey, is_template, join_paths
 from factorywager.project.survey.loaders.uses import LoaderUse
 
 from .commands import DOCKER_ADVICE, find_command_starts
-from .compose import BUILD_ADVICE, find_service_starts, list_advised_dockerfiles, list_services
+from .compose import BUILD_ADVICE, find_service_starts, list_advised_dockerfiles
 from .editors import find_editor_starts, find_jetbrains_starts, find_zed_starts
 from .record import BrokenStart
 from .servers import find_installed_starts, find_php_starts, find_server_starts
@@ -25,8 +26,8 @@ def find_broken_starts(survey: Survey, uses: Iterable[LoaderUse]) -> list[Broken
     paths = [f"{folder}{os.sep}{name}" for folder, names in survey.folders.items() for name in names]
     services = []
     for path in paths:
-        if path.endswith((".yml", ".yaml")):
-            services += list_services(survey, path)
+        if text := read_compose_text(survey, path):
+            services += list_valid_services(path, text)
 
     starts = [*find_php_starts(survey, uses), *find_installed_starts(survey), *find_service_starts(survey, services)]
     for path in paths:
