@@ -21,14 +21,12 @@ from factorywager.project.survey.scripts.programs import find_runtime, is_toolin
 
 if TYPE_CHECKING:
     from .layout import DotenvFile, DotenvLayout
+    from .syntax.loaders import DotenvLoader
 
 _SHELL: Final = r"(?:ba|da|k|z)?sh"
 _SOURCING: Final = r"""(?m)(?:^|[;&|({"'@]|\b(?:then|do|cmd:|-c))[ \t-]*(?:source|\.) +([^;&\n]+)"""
 _PIPELINE: Final = r"""(?m)(?<![\w./-])(?:export|env|eval) +(?:[\w=-]+ +)*"?(?:\$+\(|`)([^\n;&]*)"""
-_OPERANDS: Final = {
-    "shell": (_SOURCING, _PIPELINE),
-    "docker-env-file": (r"""--env-file[="',\s]+(\S+)""",),
-}
+_ENV_FILE_OPTION: Final = r"""--env-file[="',\s]+(\S+)"""
 _COMPUTED: Final = r"""\A["']?[^\s"']*\$+(?:\w+|\{[^}]*\}|\(\w+\))["']?(?:\s|\Z)"""  # as in `. "$ENV_FILE"`
 _RESTORES: Final = r"(?s)\b(?:export -p|declare -[px]{2})\b.*\beval\b"
 _ONLY_NAMES: Final = r"s/=|\bcut\b|\bawk -F"
@@ -121,19 +119,20 @@ def _uses_value(text: str, name: str) -> bool:
     return not all(map(is_tooling, app_steps)) or re.search(rf"\$\{{?{name}\b", text) is not None
 
 
-def may_load_base_files(layout: DotenvLayout, argv: Sequence[str], loader: str) -> bool:
+def may_load_base_files(layout: DotenvLayout, argv: Sequence[str], loader: DotenvLoader) -> bool:
     """Return false only if each use of a loader names another file than the base files, or restores the environment."""
-    if loader not in _OPERANDS or not argv or any(word in ("direnv", "mise") for word in argv):
+    if not argv or any(word in ("direnv", "mise") for word in argv):
         return True
     texts = [script.text for script in _list_started_scripts(layout, tuple(argv))]
     texts += _read_texts_with_dotenv(layout)
     base_paths = [file.path for file in layout.imported if file.mode is None]
+    patterns = (_SOURCING, _PIPELINE) if loader.is_sourced else (_ENV_FILE_OPTION,)
 
     is_found = False
     for text in texts:
-        for operand in (operand for pattern in _OPERANDS[loader] for operand in re.findall(pattern, text)):
+        for operand in (operand for pattern in patterns for operand in re.findall(pattern, text)):
             may_be_base = any(_is_named(path, operand) for path in base_paths) or re.match(_COMPUTED, operand)
-            if may_be_base and not (loader == "shell" and re.search(_RESTORES, text)):
+            if may_be_base and not (loader.is_sourced and re.search(_RESTORES, text)):
                 return True
             is_found = is_found or "env" in operand
     return not is_found

@@ -75,7 +75,7 @@ def is_cut_in_line(layout: DotenvLayout, line: DotenvLine, name: str, value: str
 def _is_special(layout: DotenvLayout, loader: DotenvLoader, value: str) -> bool:
     """Whether a text has a ``$`` that means something to a loader."""
     # make and dotenv-expand 5 drop any $.
-    if loader.name == "make" or (loader.varies_by_version and _find_expand_version(layout) < 10):
+    if loader.dialect.drops_any_dollar or (loader.varies_by_version and _find_expand_version(layout) < 10):
         return "$" in value
     return re.search(_EXPANDED, value) is not None
 

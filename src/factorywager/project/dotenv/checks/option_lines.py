@@ -36,4 +36,4 @@ def _keeps_preload(loader: DotenvLoader, variable: str) -> bool:
     if variable != NODE_OPTIONS or loader.runtime != NODE:
         return True
     # The preload hides from the loaders that run in Node. Node reads its own --env-file earlier, which takes the shim.
-    return loader.name == "node" and not can_use_shim(os.environ.get("PATH", ""))
+    return loader.reads_before_preload and not can_use_shim(os.environ.get("PATH", ""))

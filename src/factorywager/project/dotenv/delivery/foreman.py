@@ -24,9 +24,6 @@ _OTHER_PROGRAMS: Final = frozenset(PROCFILE_LOADERS) - {"foreman"}
 
 def list_contested(layout: DotenvLayout, argv: Sequence[str], variables: Mapping[str, str]) -> list[str]:
     """Return those of a command's variables that the profile sets, and for which foreman has a line too."""
-    # The preload does not reach a runner that is not written in Ruby.
-    if not any(loader.name == "foreman" and loader.preloadable for loader in layout.loaders):
-        return []
     if not _OTHER_PROGRAMS.isdisjoint(word for argument in argv for word in re.split(r"[\s/]", argument)):
         return []
 

@@ -30,7 +30,7 @@ def override_base_file(
         return taken_by
     available = {**request.environment, **delivered} if request.callers_first else delivered
 
-    if "make" in layout.table.loaders:
+    if any(loader.is_make for loader in layout.loaders):
         from .make import MakeOverrides
 
         overrides = MakeOverrides(layout, router)
@@ -38,7 +38,7 @@ def override_base_file(
         variables |= overrides.build_variables(request.environment, variables)
         taken_by["make"] = overrides.names
 
-    if "foreman" in layout.table.loaders:
+    if any(loader.has_ruby_preload for loader in layout.loaders):
         from .foreman import build_variables, list_contested
 
         names = list_contested(layout, request.argv, available)

@@ -63,4 +63,4 @@ def list_guarded(file: DotenvFile) -> list[str]:
 
 
 def _list_other_loaders(loaders: Iterable[str]) -> list[str]:
-    return [name for name in loaders if name not in LOADERS or LOADERS[name].syntax != "compose"]
+    return [name for name in loaders if name not in LOADERS or not LOADERS[name].is_compose]
