@@ -1,4 +1,4 @@
-"""Detect a command that starts only Next.js or Vite, and find out whether their code opens another mode's file."""
+"""Detect a command that only builds with Next.js or Vite, and whether their code opens another mode's file."""
 
 from __future__ import annotations
 
@@ -14,22 +14,14 @@ from factorywager.project.survey.mode_files import is_mentioned, list_sources
 
 from .next_dev import find_only_command, has_only_options
 
-_DEV_SUBCOMMANDS: Final = {"next": ("dev",), "vite": ("dev", "serve")}
 _SUFFIXES: Final = (".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx")
 _SCRIPT_FOLDERS: Final = ("scripts", "bin")
 # A development server puts `development` into such a name.
 _OWN_MODE: Final = r"\.env\.\$\{(?:process\.env\.NODE_ENV|mode)\}"
 
 
-def starts_only_dev_server(argv: Sequence[str], directory: str) -> bool:
-    """Whether a command is ``next dev`` or ``vite`` in its default mode, or runs just one package script that is."""
-    program, *arguments = find_only_command(argv, directory) or [""]
-    subcommands = _DEV_SUBCOMMANDS.get(program)
-    return subcommands is not None and has_only_options(word for word in arguments if word not in subcommands)
-
-
 def starts_only_build(argv: Sequence[str], directory: str) -> bool:
-    """As `starts_only_dev_server`, for ``next build``, ``next start`` and ``vite build``."""
+    """Whether a command starts only ``next build``, ``next start`` or ``vite build``, in its default mode."""
     words = find_only_command(argv, directory)
     return words[:2] in (["next", "build"], ["next", "start"], ["vite", "build"]) and has_only_options(words[2:])
 

@@ -1,7 +1,7 @@
-"""Detect a command that starts Next.js's development server, and nothing else that could need a setting.
+"""Detect a command that starts a development server, and nothing else that could need a setting.
 
-The server follows the edits of ``.env``, but a variable that is set wins over the file. This module has no regular
-expression, because the daemon would compile it again for each start.
+That of Next.js follows the edits of ``.env``, but a variable that is set wins over the file. This module has no
+regular expression, because the daemon would compile it again for each start.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from .command_steps import find_only_step
+
+_DEV_SUBCOMMANDS: Final = {"next": {"dev"}, "vite": {"dev", "serve"}}  # each is the default
 
 # Node, the package manager or Next.js reads these before the dotenv files are loaded.
 _EARLY_NAMES: Final = ("PORT", "HOSTNAME", "TZ", "LANG", "DEBUG", "CI", "NO_COLOR", "FORCE_COLOR")
@@ -28,10 +30,12 @@ def is_read_early(name: str) -> bool:
     return name in _EARLY_NAMES or name.startswith(_EARLY_PREFIXES)
 
 
-def starts_only_next_dev(argv: Sequence[str], directory: str) -> bool:
-    """Whether a command is ``next dev`` for this folder, or runs just one package script that is."""
+def find_dev_server(argv: Sequence[str], directory: str) -> str | None:
+    """Return ``next`` or ``vite`` if a command starts only that server, for this folder and in its default mode."""
     program, *arguments = find_only_command(argv, directory) or [""]
-    return program == "next" and has_only_options(word for word in arguments if word != "dev")  # the default
+    if program not in _DEV_SUBCOMMANDS:
+        return None
+    return program if has_only_options(set(arguments) - _DEV_SUBCOMMANDS[program]) else None
 
 
 def find_only_command(argv: Sequence[str], directory: str) -> list[str]:
