@@ -77,3 +77,29 @@ def test_check_names_a_task_that_came_after_the_import(shop: ImportProject):
     shop.fw("import")
     write(shop, {"vite.config.ts": f"export default {{ run: {{ tasks: {{ gen: '{GEN}' }} }} }}"})
     assert "API_TOKEN: a task that Vite+ caches" in shop.fw("check").unwrapped
+
+
+@pytest.mark.posix("a script as a program")
+@pytest.mark.parametrize(
+    ("call", "is_named"),
+    [
+        ("vp run --cache gen", True),
+        ("vpr --cache seed", True),
+        ("vp run gen --cache", False),
+        ("vpr --cache icons", False),
+    ],
+)
+def test_run_names_a_secret_that_a_typed_cached_call_loses(command, call, is_named):
+    """A mock stands in for Vite+."""
+    files = {
+        "package.json": package("vite-plus", gen=GEN, seed="node seed.mjs", icons="node icons.mjs"),
+        "seed.mjs": "import 'dotenv/config'",
+        "icons.mjs": "import fs from 'node:fs'",
+        ".env": f"API_TOKEN={SECRET}\n",
+    }
+    write(command, files)
+    command.fw("import --yes")
+    program = command.directory / call.split()[0]
+    program.write_text("#!/bin/sh\n")
+    program.chmod(0o755)
+    assert ("Vite+ caches does not get API_TOKEN" in command.fw(f"run -- ./{call}").err) is is_named

@@ -22,7 +22,7 @@ from .uses import Caveat, LoaderUse
 
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
 _PASSED_TO_ALL: Final = ("NEXT_*", "VERCEL_*")  # docs/config/run.md of vite-plus
-_CACHED_CALL: Final = r"\bvp run(?: -\S+)* --cache(?: -\S+)* (\w\S*)"
+_CACHED_CALL: Final = r"\b(?:vp run|vpr)(?: -\S+)* --cache(?: -\S+)* (\w\S*)"
 _REMEDY: Final = "set `cache: false` or remove `--cache` there, or list it and `FW_*` in the task's `cache.env`"
 _FACT: Final = "a task that Vite+ caches ({evidence}) gets only the variables that it lists"
 _UNLISTED: Final = Caveat(f"{_FACT}; {_REMEDY}", loss=f"{_FACT}; {_REMEDY}, and import again")
@@ -30,12 +30,13 @@ _UNLISTED_REFERENCE: Final = Caveat(f"{_FACT}; {_REMEDY}", "obstacle")
 
 
 class _Task(NamedTuple):
-    """A cached command, and the patterns of the variables that it gets."""
+    """A command, and the patterns of the variables that it gets if it is cached."""
 
     config: str
     folder: str
     command: str
     patterns: Sequence[str] = _PASSED_TO_ALL
+    is_cached: bool = True
 
     def gets(self, variable: str) -> bool:
         """Whether the variable passes the filter."""
@@ -53,16 +54,32 @@ def find_vite_plus_uses(
     """
     if not any("vite-plus" in package.dependencies for package in packages):
         return
-    for task, is_cached in [*_list_tasks(survey, packages), *_list_cached_calls(packages)]:
-        started = list(find_command_uses(survey, task.config, task.command, [task.folder]))
-        yield from started
-        if is_cached:
-            for use in [*started, *(use for use in others if _may_run(survey, task, use))]:
-                yield from _list_caveats(survey, task, use)
+    tasks = list(_list_tasks(survey, packages))
+    for package in packages:
+        tasks += _list_cached_calls("\n".join(package.scripts), package.folder)
+    for task in tasks:
+        yield from _find_task_uses(survey, task, others)
 
 
-def _list_tasks(survey: Survey, packages: Sequence[PackageManifest]) -> Iterator[tuple[_Task, bool]]:
-    """Yield each task, and whether it is cached. The workspace's root sets the default, and comes first."""
+def find_lost_variables(survey: Survey, line: str, folder: str, uses: Sequence[LoaderUse]) -> set[str]:
+    """Return the variables of the dotenv files that a typed ``vp run --cache SCRIPT`` loads, and does not get."""
+    names: set[str] = set()
+    for task in _list_cached_calls(line, folder):
+        for use in _find_task_uses(survey, task, uses):
+            names.update(use.caveat.variables if use.caveat else ())
+    return names
+
+
+def _find_task_uses(survey: Survey, task: _Task, others: Sequence[LoaderUse]) -> Iterator[LoaderUse]:
+    started = list(find_command_uses(survey, task.config, task.command, [task.folder]))
+    yield from started
+    if task.is_cached:
+        for use in [*started, *(use for use in others if _may_run(survey, task, use))]:
+            yield from _list_caveats(survey, task, use)
+
+
+def _list_tasks(survey: Survey, packages: Sequence[PackageManifest]) -> Iterator[_Task]:
+    """Yield each task, and each script that is cached. The workspace's root sets the default, and comes first."""
     defaults: dict[str, str] = {}
     for folder, names in survey.folders.items():
         for config in join_paths(folder, [name for name in names if name.startswith("vite.config.")]):
@@ -74,19 +91,17 @@ def _list_tasks(survey: Survey, packages: Sequence[PackageManifest]) -> Iterator
             for text in _read_object(run.get("tasks", "")).values():
                 options = _read_object(text) or {"command": text}
                 is_off = "false" in (options.get("cache"), by_kind.get("tasks", default))
-                yield _make_task(config, options), not is_off
+                yield _make_task(config, options)._replace(is_cached=not is_off)
 
             if by_kind.get("scripts", default) == "true":
                 members = [package for package in packages if is_within(package.folder, folder)]
-                yield from ((_Task(config, app.folder, script), True) for app in members for script in app.scripts)
+                yield from (_Task(config, app.folder, script) for app in members for script in app.scripts)
 
 
-def _list_cached_calls(packages: Sequence[PackageManifest]) -> Iterator[tuple[_Task, bool]]:
-    """Like `_list_tasks`, for the scripts that another one starts with ``vp run --cache``."""
-    for package in packages:
-        names = re.findall(_CACHED_CALL, "\n".join(package.scripts))
-        for script in find_scripts(["npm", *names], package.folder, with_hooks=False):
-            yield _Task(package.path, package.folder, script), True
+def _list_cached_calls(text: str, folder: str) -> list[_Task]:
+    """Return the package scripts that these commands start with ``vp run --cache``."""
+    scripts = find_scripts(["npm", *re.findall(_CACHED_CALL, text)], folder, with_hooks=False)
+    return [_Task(os.path.join(folder, "package.json"), folder, script) for script in scripts]
 
 
 def _make_task(config: str, options: Mapping[str, str]) -> _Task:
