@@ -658,12 +658,13 @@ def test_a_refused_python_app_gets_the_profiles_setting_after_the_advised_edit(t
 
 @pytest.mark.long
 def test_each_way_past_a_refused_dotenv_cli_gives_the_whole_value_or_none(tmp_path):
-    from migration.frameworks.packages import build_environment, install_modules  # needs the `test` extra
+    from migration.frameworks.packages import Needs, build_environment, install_modules  # needs the `test` extra
 
     package = '{"scripts": {"db": "dotenv -- knex"}, "devDependencies": {"dotenv-cli": "11"}}'
     shell = import_project(tmp_path, {".env": SETTINGS[".env"], "package.json": package})
-    (tmp_path / "dotenv").symlink_to(install_modules() / "dotenv-cli/cli.js")  # the dotenv package has that name too
-    shell.user.env["PATH"] = f"{tmp_path}:{build_environment()['PATH']}"
+    needs = Needs(node=("dotenv-cli",))
+    (tmp_path / "dotenv").symlink_to(install_modules(needs) / "dotenv-cli/cli.js")  # dotenv has that name too
+    shell.user.env["PATH"] = f"{tmp_path}:{build_environment(needs)['PATH']}"
     shell.require_success(set_value("API_TOKEN", "Zk39$xQp7"))
     start = "run -- dotenv -- printenv API_TOKEN"
     hint = read_refusal(shell, start)
@@ -678,7 +679,7 @@ def test_each_way_past_a_refused_dotenv_cli_gives_the_whole_value_or_none(tmp_pa
 
 @pytest.mark.long
 def test_a_refused_honcho_passes_the_secret_on_without_the_named_line(tmp_path):
-    from migration.frameworks.packages import build_environment  # needs the `test` extra
+    from migration.frameworks.packages import Needs, build_environment  # needs the `test` extra
 
     shell = import_project(
         tmp_path,
@@ -690,7 +691,7 @@ def test_a_refused_honcho_passes_the_secret_on_without_the_named_line(tmp_path):
         },
     )
     (shell.root / "requirements.txt").write_text("honcho\n")
-    shell.user.env["PATH"] = build_environment()["PATH"]
+    shell.user.env["PATH"] = build_environment(Needs(python=("honcho",)))["PATH"]
     start = "run -- honcho run printenv API_TOKEN"
     (number,) = re.findall(r"delete the line \.env:(\d+)", read_refusal(shell, start))
     shell.require_success(f"sed -i {number}d .env")
@@ -699,14 +700,14 @@ def test_a_refused_honcho_passes_the_secret_on_without_the_named_line(tmp_path):
 
 @pytest.mark.long
 def test_a_refused_honcho_gets_each_profiles_secret_after_the_advised_steps(tmp_path):
-    from migration.frameworks.packages import build_environment  # needs the `test` extra
+    from migration.frameworks.packages import Needs, build_environment  # needs the `test` extra
 
     files = {".env": f"API_TOKEN={TOKEN}\nDB_PASSWORD={OTHER}\n", ".env.test": "API_TOKEN=test\n"}
     shell = Shell(tmp_path)
     write_project(shell.user, shell.root, {**files, ".env.staging": f"API_TOKEN={LIVE}\n"})
     (shell.root / "requirements.txt").write_text("honcho\n")
     shell.user.fw("import .env .env.staging", status=20)
-    shell.user.env["PATH"] = build_environment()["PATH"]
+    shell.user.env["PATH"] = build_environment(Needs(python=("honcho",)))["PATH"]
     start = "-- honcho run printenv API_TOKEN"
     hint = read_refusal(shell, f"run --profile staging {start}")
     ((number, command),) = re.findall(r"value of \.env:(\d+) with `fw (.+?)`", hint)

@@ -12,7 +12,7 @@ from harness.imported import LEFT_IN_FILE, make_secret
 from harness.loaders import Probe, Values, parse_output
 
 from .cases import BASE, NAMES, OPTIONS, Case
-from .packages import build_environment, install_modules
+from .packages import build_environment, find_needs, install_modules
 from .rows import Row
 
 _RUN = [sys.executable, "-m", "factorywager", "run", "--"]
@@ -29,8 +29,11 @@ class Comparison:
     """
 
     def __init__(self, command: CommandLine, row: Row, case: Case) -> None:
+        needs = find_needs(row)
+        self.modules = install_modules(needs)
+
         # Tools write their caches into the nearest node_modules, so the shared one is above the project.
-        (command.directory / "node_modules").symlink_to(install_modules())
+        (command.directory / "node_modules").symlink_to(self.modules)
         command.directory /= "shop"
         command.directory.mkdir()
 
@@ -39,7 +42,7 @@ class Comparison:
         self.root = command.directory
         self.folder = self.root / case.folder
         self.secrets: dict[tuple[str, str], str] = {}
-        self.env = {**command.env, **build_environment(), "MISE_TRUSTED_CONFIG_PATHS": str(self.root)}
+        self.env = {**command.env, **build_environment(needs), "MISE_TRUSTED_CONFIG_PATHS": str(self.root)}
 
         command.git("init -q")
         self.write(".gitignore", ".env*\n.dev.vars\nnode_modules\n.cache\n.nuxt\n.nx\ndist\n")
@@ -87,7 +90,7 @@ class Comparison:
             env = {"APP_ENV": mode, "NODE_ENV": mode}
             return parse_output(self.start([*run, *command.build_command(self.folder, NAMES)], env), NAMES)
 
-        words = command.replace("{modules}", str(install_modules())).split()
+        words = command.replace("{modules}", str(self.modules)).split()
         env = {}
         while re.match(r"\w+=", words[0]):
             name, value = words.pop(0).split("=")

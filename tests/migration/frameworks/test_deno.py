@@ -16,7 +16,8 @@ pytestmark = pytest.mark.long
 @pytest.mark.parametrize("permission", ["--allow-net", "--allow-env=SHOP_TOKEN", "--allow-env", "-A"])
 def test_deno_starts_in_a_node_project_that_needs_the_preload(command, permission):
     files = CASES["overridden"].files
-    project = Comparison(command, ROWS["node:dotenv"], Case({**files, ".env": {**files[".env"], **OPTIONS}}))
+    row = ROWS["node:dotenv"]._replace(commands=[f"deno run {permission} seed.ts"])
+    project = Comparison(command, row, Case({**files, ".env": {**files[".env"], **OPTIONS}}))
     project.write("seed.ts", "console.log('started');")
     project.run_import()
 

@@ -8,7 +8,7 @@ import subprocess
 import tarfile
 from pathlib import Path
 
-from harness.deployment.node_clis import install_node_packages
+from harness.node_packages import install_node_packages
 from harness.parts import require
 from harness.python_hook import create_environment
 from harness.writers import peer
