@@ -54,12 +54,12 @@ def find_script_call(words: Sequence[str], directory: str) -> ScriptCall | None:
     end = [*rest, "--"].index("--")
     own_words = [word for word in rest[:end] if word not in ("-s", "--silent")]
     operands = [word for word in own_words if not word.startswith("-")]
-    typed_name, *following = [*operands, "", ""]
+    padded = [*operands, "", ""]
 
-    name = typed_name
+    name = typed_name = padded[0]
     if typed_name in ("run", "run-script"):
         own_words.remove(typed_name)
-        name = typed_name = following[0]
+        name = typed_name = padded[1]
     elif manager == "npm":
         name = _NPM_SHORTHANDS.get(typed_name, "")
     elif manager == "bun" and typed_name in _BUN_COMMANDS:
