@@ -139,8 +139,8 @@ class RepositorySurvey(Survey):
 
     def is_loaded_by_library(self, path: str) -> bool:
         """Whether code beside or below this file uses `factorywager.load`, which is no loader that `run` must serve."""
-        files = self.list_files(below=os.path.dirname(path))
-        return any(_LIBRARY_LOAD.search(read_text(file)) for file in files if file.endswith(".py"))
+        files = self.list_files(lambda name: name.endswith(".py"), below=os.path.dirname(path))
+        return any(_LIBRARY_LOAD.search(read_text(file)) for file in files)
 
     def find_caveats(self, path: str) -> list[Caveat]:
         """The ways of using this file that `run` cannot serve: those of its readers, and those of other tools."""

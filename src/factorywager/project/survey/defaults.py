@@ -9,14 +9,17 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from itertools import islice
+from itertools import filterfalse, islice
 from typing import TYPE_CHECKING, Final
+
+from factorywager.project.location import is_within
 
 from .compose import is_compose_file
 from .files import (
     CODE_SUFFIXES,
     WHOLE,
     YAML_SUFFIXES,
+    Folder,
     Survey,
     identify_runner,
     may_set_defaults,
@@ -157,20 +160,25 @@ def _expand_pattern(pattern: str, name: str) -> str:
     return pattern.replace("VARIABLE", _VARIABLE).replace("NAME", name)
 
 
-def find_files_with_defaults(folder: str, names: Collection[str], imported: Collection[str]) -> list[str]:
+def find_files_with_defaults(
+    folder: str, names: Collection[str], imported: Collection[str], survey: Survey | None = None
+) -> list[str]:
     """Walk a folder for files with defaults: for each variable the nearest one, preferring one that tests apply.
 
     Args:
         imported: the paths of the dotenv files that have the variables.
+        survey: that of the repository, which saves a walk.
     """
-    return sorted(set(find_default_files_by_name(folder, names, imported).values()))
+    return sorted(set(find_default_files_by_name(folder, names, imported, survey).values()))
 
 
-def find_default_files_by_name(folder: str, names: Collection[str], imported: Collection[str]) -> dict[str, str]:
+def find_default_files_by_name(
+    folder: str, names: Collection[str], imported: Collection[str], survey: Survey | None = None
+) -> dict[str, str]:
     """Return the file that `find_files_with_defaults` chooses for each variable that has a default."""
     path_by_name: dict[str, str] = {}
     pending = set(names)
-    for path in islice(_walk(folder), _MAX_FILES):
+    for path in islice(_list_candidates(folder, survey), _MAX_FILES):
         if not pending:
             break
         text = "" if is_served_by_dotenv(path, imported) else read_text(path)
@@ -189,12 +197,18 @@ def _is_yaml_data(path: str, text: str) -> bool:
     return path.endswith(YAML_SUFFIXES) and not any(key in text for key in ("services:", "tasks:", "includes:"))
 
 
-def _walk(top: str) -> Iterator[str]:
-    """The files that may have defaults, breadth-first, without dependencies, virtualenvs and nested repositories."""
+def _list_candidates(top: str, survey: Survey | None) -> Iterator[str]:
+    """The files below a folder that may have defaults, breadth-first."""
     from factorywager.flow.progress import track_search
 
-    for folder, names in track_search(Survey(top).folders.items()):
-        yield from (os.path.join(folder, name) for name in filter(may_set_defaults, names))
+    # The repository's survey may have skipped the folder, or stopped above it.
+    if survey is None or survey.is_partial or top not in survey.folders:
+        survey = Survey(top)
+    for folder, names in track_search(survey.folders.items()):
+        if is_within(folder, top):
+            yield from filterfalse(
+                survey.unrelated_code.__contains__, Folder(folder, names, []).list_files(may_set_defaults)
+            )
 
 
 def list_compose_defaults(folder: str) -> set[str]:

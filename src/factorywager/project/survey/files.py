@@ -46,6 +46,7 @@ TASK_FILES: Final = (
 TEST_WORD: Final = (
     r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
 )
+_ENVIRONMENT_WORDS: Final = (b"env", b"_server", b"set_var")  # the last two are PHP's and Rust's
 _COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
 _PROJECT_FILE: Final = (
     r"package\.json|deno\.jsonc?|pyproject\.toml|setup\.(?:py|cfg)|Pipfile|requirements[\w.-]*\.(?:txt|in)|manage\.py"
@@ -125,6 +126,8 @@ class Survey:
     Attributes:
         folders: the names of the files in each folder, parents first.
         is_partial: whether a limit has ended the walk or the reading.
+        unrelated_code: the files in which `read_code` saw no sign of the environment or of ``.env``. That is most of
+            them, and later searches skip them.
     """
 
     def __init__(
@@ -136,6 +139,7 @@ class Survey:
         self.top = top
         self.folders: dict[str, list[str]] = {}
         self.is_partial = False
+        self.unrelated_code: set[str] = set()
         self._bytes_left = MAX_TOTAL_BYTES
         self._projects: dict[str, str] = {}
         self._notebooks: dict[str, bytes] = {}
@@ -177,8 +181,14 @@ class Survey:
 
     def read_code(self, path: str) -> bytes:
         """`read_bytes`; of a Jupyter notebook, only the code cells."""
-        if not path.endswith(".ipynb"):
-            return self.read_bytes(path)
+        if path.endswith(".ipynb"):
+            return self._read_notebook(path)
+        code = self.read_bytes(path)
+        if path.endswith(CODE_SUFFIXES) and not any(map(code.lower().__contains__, _ENVIRONMENT_WORDS)):
+            self.unrelated_code.add(path)
+        return code
+
+    def _read_notebook(self, path: str) -> bytes:
         if path not in self._notebooks:
             self._notebooks[path] = _extract_code(self.read_bytes(path, MAX_NOTEBOOK_BYTES))
         return self._notebooks[path]

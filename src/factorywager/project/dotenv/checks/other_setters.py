@@ -14,6 +14,7 @@ from factorywager.project.survey.defaults import find_default_files_by_name
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.dotenv.syntax.lines import DotenvLine
+    from factorywager.project.survey.files import Survey
 
 
 class SetterWarning(str):
@@ -29,7 +30,9 @@ class SetterWarning(str):
         return warning
 
 
-def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[SetterWarning]:
+def list_setter_warnings(
+    layout: DotenvLayout, names: Collection[str], survey: Survey | None = None
+) -> list[SetterWarning]:
     """A warning for each file whose value may lose to one of these secrets under `run`.  This walks the folder."""
     loaders = layout.loaders
     lines = _select_stored_lines(layout, names)
@@ -41,7 +44,7 @@ def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[S
     setters: dict[str, str] = {}
     if not is_store_first(loaders):
         imported = [*map(layout.resolve_path, layout.table.files)]
-        setters = find_default_files_by_name(layout.table.directory, lines, imported)
+        setters = find_default_files_by_name(layout.table.directory, lines, imported, survey)
 
     names_by_path: dict[str, list[str]] = {}
     for name, line in lines.items():

@@ -70,9 +70,9 @@ _UNEXPANDED: Final = Caveat(
 
 def may_load_dotenv(language: str, raw: bytes) -> bool:
     """A quick test that rules out most files."""
-    return any(hint.search(raw) for hint in _PREFILTER_PATTERNS) or any(
-        word in raw for word in _PREFILTER_WORDS.get(language, ())
-    )
+    if b"env" in raw and any(hint.search(raw) for hint in _PREFILTER_PATTERNS):
+        return True
+    return any(word in raw for word in _PREFILTER_WORDS.get(language, ()))
 
 
 def find_code_uses(language: str, source: SourceFile) -> list[LoaderUse]:

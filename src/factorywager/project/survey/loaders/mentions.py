@@ -9,8 +9,8 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from factorywager.flow.progress import track_search
-from factorywager.matching.gitignore import IgnoreRules
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
+from factorywager.project.exclusions import GITIGNORE, ExclusionRules
 from factorywager.project.survey.files import Survey, decode_text, is_makefile, is_template, match_path
 
 from .bare_exports import ExportPipeline, find_export_pipelines, is_only_for_fw
@@ -151,6 +151,9 @@ def _read_files(survey: Survey, names: Collection[bytes]) -> Iterator[tuple[str,
 
     for folder in track_search(_list_own_folders(survey)):
         for name in survey.folders[folder]:
+            path = f"{folder}{os.sep}{name}"
+            if path in survey.unrelated_code and not unusual_names:
+                continue
             extension = os.path.splitext(name)[1]
             is_code = extension[1:] in LANGUAGES
             if extension in binary_extensions:
@@ -161,7 +164,6 @@ def _read_files(survey: Survey, names: Collection[bytes]) -> Iterator[tuple[str,
             if is_code and is_test_file(name):
                 continue
 
-            path = os.path.join(folder, name)
             raw = survey.read_code(path)
             if b"\0" in raw:
                 # After one binary .png, the others are skipped, so that a folder of images costs one read.
@@ -173,25 +175,15 @@ def _read_files(survey: Survey, names: Collection[bytes]) -> Iterator[tuple[str,
 
 def _list_own_folders(survey: Survey) -> Iterator[str]:
     """The folders that git does not ignore.  An editor's hidden folder counts even if it does."""
-    rules: dict[str, list[tuple[str, IgnoreRules]]] = {}  # those that apply in each such folder, the nearest first
+    rules = ExclusionRules((), (GITIGNORE,))
+    own = {os.path.dirname(survey.top)}
     for folder, names in survey.folders.items():
         parent, name = os.path.split(folder)
-        parent_rules = [] if folder == survey.top else rules.get(parent)
-        if parent_rules is None or (name in _SKIPPED_FOLDERS and folder != survey.top):
+        if parent not in own or (name in _SKIPPED_FOLDERS and folder != survey.top):
             continue
-
-        deciding = (
-            folder_rules.find_last_match(os.fsencode(folder[len(base) :]).split(os.sep.encode())[1:], True)
-            for base, folder_rules in parent_rules
-        )
-        rule = next(filter(None, deciding), None)
-
-        if rule is None or rule.negated or name.startswith("."):
-            ignore_files = [".gitignore"] if ".gitignore" in names else []
-            rules[folder] = [
-                (folder, IgnoreRules(survey.read_bytes(os.path.join(folder, ignore_file))))
-                for ignore_file in ignore_files
-            ] + parent_rules
+        if name.startswith(".") or not rules.check_excluded(folder, True):
+            rules.enter_directory(folder, set(names))
+            own.add(folder)
             yield folder
 
 

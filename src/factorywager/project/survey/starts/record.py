@@ -6,7 +6,7 @@ import os
 from collections.abc import Collection
 from typing import NamedTuple
 
-from factorywager.project.survey.files import Survey
+from factorywager.project.survey.files import CODE_SUFFIXES, Survey
 
 
 class BrokenStart(NamedTuple):
@@ -43,6 +43,11 @@ class BrokenStart(NamedTuple):
     way: str = ""
     is_default: bool = False
     is_built: bool = False
+
+
+def may_start_app(name: str) -> bool:
+    """Whether a file may hold a start. Of code, only Rake's tasks and pm2's configuration are understood."""
+    return not name.endswith(CODE_SUFFIXES) or name.endswith(".rake") or name.startswith(("ecosystem", "pm2"))
 
 
 def list_files_below(survey: Survey, path: str) -> list[str]:

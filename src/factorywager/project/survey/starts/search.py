@@ -15,7 +15,7 @@ from factorywager.project.survey.loaders.uses import LoaderUse
 from .commands import DOCKER_ADVICE, find_command_starts
 from .compose import BUILD_ADVICE, find_service_starts, list_advised_dockerfiles
 from .editors import find_editor_starts, find_jetbrains_starts, find_zed_starts
-from .record import BrokenStart
+from .record import BrokenStart, may_start_app
 from .servers import find_installed_starts, find_php_starts, find_server_starts
 
 _COPIED: Final = "the image has its own copy of {file}, and will not get {names} from it; " + DOCKER_ADVICE
@@ -23,7 +23,7 @@ _COPIED: Final = "the image has its own copy of {file}, and will not get {names}
 
 def find_broken_starts(survey: Survey, uses: Iterable[LoaderUse]) -> list[BrokenStart]:
     """Every start that may miss the secrets of a dotenv file."""
-    paths = [f"{folder}{os.sep}{name}" for folder, names in survey.folders.items() for name in names]
+    paths = list(survey.list_files(may_start_app))
     services = []
     for path in paths:
         if text := read_compose_text(survey, path):
