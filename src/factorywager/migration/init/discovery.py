@@ -17,6 +17,7 @@ from factorywager.project import value_files
 from factorywager.project.dotenv.syntax.file_names import is_backup_copy, is_example
 from factorywager.project.location import MANIFEST_NAME
 from factorywager.project.survey.env_reads.languages import find_reader
+from factorywager.project.survey.files import WHOLE, read_folder
 from factorywager.project.survey.variable_usage import find_env_reads, find_reads_in_file
 
 from . import foreign_manifests, varlock, wrangler
@@ -82,7 +83,8 @@ def discover_variables(
 
 def _list_candidate_files(directory: str) -> Iterator[str]:
     """The manifests and the files of values, the most informative first."""
-    present = sorted(path.name for path in Path(directory).iterdir() if path.is_file() and not path.is_symlink())
+    paths = map(Path, read_folder(directory, WHOLE).list_files())
+    present = [path.name for path in paths if path.is_file() and not path.is_symlink()]
     manifests = [name for name in _FOREIGN_FORMATS if name in present]
 
     examples = []

@@ -35,7 +35,7 @@ _SCRIPT_SUFFIXES: Final = (
     ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
 )  # fmt: skip
 YAML_SUFFIXES: Final = (".yaml", ".yml")
-MAKEFILES: Final = ("GNUmakefile", "makefile", "Makefile")
+MAKEFILES: Final = ("GNUmakefile", "makefile", "Makefile")  # in the order in which make looks for them
 JUSTFILES: Final = ("justfile", "Justfile", ".justfile")
 # Files that list the commands of a project.
 TASK_FILES: Final = (

@@ -11,9 +11,8 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.syntax.loaders import LOADERS, DotenvLoader
-from factorywager.project.location import is_within
 
-from .files import read_folder, read_text, remove_comments
+from .files import list_parents, read_folder, read_text, remove_comments
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -83,17 +82,10 @@ def _identify_tool(name: str, table: DotenvTable, top: str) -> str:
 
 def _list_scripts(directory: str, top: str) -> Iterator[str]:
     """Yield the scripts and the lists of Python's dependencies in a folder, and in those above it."""
-    while is_within(directory, top):
-        folder = read_folder(directory)
-        for name in folder.files:
-            if name.startswith(_PYTHON_FILES) or name.endswith(_SCRIPTS):
-                yield os.path.join(directory, name)
+    for folder in map(read_folder, list_parents(directory, top)):
+        yield from folder.list_files(lambda name: name.startswith(_PYTHON_FILES) or name.endswith(_SCRIPTS))
         for name in set(_SCRIPT_FOLDERS).intersection(folder.folders):
-            scripts = read_folder(os.path.join(directory, name))
-            yield from (os.path.join(scripts.path, script) for script in scripts.files)
-        if directory == top:
-            return
-        directory = os.path.dirname(directory)
+            yield from read_folder(os.path.join(folder.path, name)).list_files()
 
 
 def _find_other_runner(path: str) -> str | None:

@@ -16,7 +16,7 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
 
-from .files import get_table, join_paths, read_json
+from .files import get_table, join_paths, list_parents, read_json
 from .packages import read_package
 from .scripts.workspaces import list_packages
 
@@ -91,15 +91,11 @@ def read_config(folder: str) -> TurboConfig | None:
 def find_root_config(directory: str, top: str) -> TurboConfig | None:
     """Return the configuration of a folder's workspace, up to ``top``. A package's file only extends that."""
     damaged = None
-    while is_within(directory, top):
-        config = read_config(directory)
-        if config is not None and not config.document:
+    for config in filter(None, map(read_config, list_parents(directory, top))):
+        if not config.document:
             damaged = config  # it may be a package's
-        elif config is not None and "extends" not in config.document:
+        elif "extends" not in config.document:
             return config
-        if directory == top:
-            break
-        directory = os.path.dirname(directory)
     return damaged
 
 

@@ -9,6 +9,7 @@ from typing import Final
 
 from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
 from factorywager.project.survey.files import join_paths
+from factorywager.project.survey.packages import read_package
 
 from .bundlers import find_bundler_uses
 from .loader_results import find_tested_calls, has_only_secrets, list_result_caveats
@@ -48,6 +49,7 @@ LANGUAGES: Final[Mapping[str, str]] = {
     "rs": "rust",
 }
 
+_OLD_ENV_SCHEMAS: Final = {"@fastify/env": r"\D?[1-5]\.", "env-schema": r"\D?[1-6]\."}
 _FILE_CALLS: Final = (
     r"read(?:Text)?File(?:Sync)?|\b(?:f?open|file_get_contents|File\.(?:read\w*|foreach)|os\.(?:Open|ReadFile))"
 )
@@ -286,8 +288,8 @@ def _has_dotenv_expand(source: SourceFile) -> bool:
 
     A newer one has no escape for ``$``, and builds a value from a reference only with the preload.
     """
-    package = source.survey.read_text(os.path.join(source.project, "package.json"))
-    return re.search(r'"@fastify/env": *"\D?[1-5]\.|"env-schema": *"\D?[1-6]\.', package) is not None
+    versions = read_package(source.project).dependencies
+    return any(re.match(pattern, versions.get(name, "")) for name, pattern in _OLD_ENV_SCHEMAS.items())
 
 
 def _locate_all(source: SourceFile, folder: str, names: tuple[str, ...]) -> tuple[str, ...]:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from factorywager.project.survey.files import Survey, is_makefile, join_paths
+from factorywager.project.survey.packages import read_package
 from factorywager.project.survey.recorded_loaders import PROCFILE_COMMAND, PROCFILE_LOADERS
 
 from .code import MODE_FILES, OVERRIDDEN, STANDARD_FILES
@@ -350,8 +351,8 @@ def _read_dotenv_cli(survey: Survey, path: str, tool: str, rest: str) -> _Loader
 
 
 def _has_node_dotenv_program(survey: Survey, path: str) -> bool:
-    package = survey.read_text(os.path.join(survey.find_project(os.path.dirname(path)), "package.json"))
-    return re.search(r'"dotenv": *"(?![~^]?(?:\d|1[0-7])\b)', package) is not None
+    version = read_package(survey.find_project(os.path.dirname(path))).dependencies.get("dotenv", "0")
+    return re.match(r"[~^]?(?:\d|1[0-7])\b", version) is None
 
 
 def _read_dotenv_run(rest: str) -> tuple[str, list[str], None]:

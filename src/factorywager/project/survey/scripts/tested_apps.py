@@ -7,8 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from factorywager.project.location import is_within
-from factorywager.project.survey.files import NEARBY, Survey
+from factorywager.project.survey.files import NEARBY, Survey, join_paths, list_parents
 
 from .command_steps import Step, split_command
 from .programs import is_test_step
@@ -53,10 +52,9 @@ def _list_places(step: Step, root: str) -> list[str]:
 
 def find_app(path: str, root: str) -> str:
     """Return the folder of the app that a path belongs to, or else the root."""
-    while path != root and is_within(path, root):
-        if any(os.path.isfile(os.path.join(path, name)) for name in _APP_FILES):
-            return path
-        path = os.path.dirname(path)
+    for folder in list_parents(path, root)[:-1]:
+        if any(map(os.path.isfile, join_paths(folder, _APP_FILES))):
+            return folder
     return root
 
 

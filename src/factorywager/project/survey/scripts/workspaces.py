@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from factorywager.model.paths import format_path, make_relative_path
-from factorywager.project.survey.files import should_search_folder
+from factorywager.project.survey.files import WHOLE, Folder, Survey
 from factorywager.project.survey.packages import read_package
 
 from .command_steps import find_only_step
@@ -25,6 +25,7 @@ _NX: Final = (
     r"|run-many .*?(?<= )(?:-p|--projects)[ =]((?:[^\s-]\S* ?)+)"
     r"|(?!run|affected|exec)[\w:-]+ ([^\s-]\S*))"
 )
+_PACKAGE_FILES: Final = frozenset({"package.json", "project.json"})
 _TURBO: Final = r"(?<![\w-])turbo(?![\w.-])"  # not `next dev --turbo`
 
 
@@ -76,10 +77,13 @@ def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
 
 def list_packages(root: str) -> list[str]:
     """The folders below a root that have a package of their own."""
-    packages = []
-    for folder, subfolders, files in os.walk(root):
-        subfolders[:] = filter(should_search_folder, subfolders)
-        if folder != root and ("package.json" in files or "project.json" in files):
-            packages.append(folder)
-            subfolders.clear()
-    return packages
+
+    def is_package(folder: str, names: Collection[str]) -> bool:
+        return folder != root and not _PACKAGE_FILES.isdisjoint(names)
+
+    def choose_folders(folder: Folder) -> list[str]:
+        return [] if is_package(folder.path, folder.files) else folder.list_searched_folders()
+
+    # A package may be a submodule.
+    survey = Survey(root, WHOLE._replace(marks=()), choose_folders)
+    return [folder for folder, names in survey.folders.items() if is_package(folder, names)]

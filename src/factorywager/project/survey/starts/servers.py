@@ -5,16 +5,16 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from typing import Final
 
 from factorywager.formats.dockerfile import is_dockerfile
 from factorywager.model.home import user_home
 from factorywager.model.paths import identify_path, make_relative_path
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from factorywager.project.survey.files import Survey, join_paths
+from factorywager.project.survey.files import Survey, join_paths, read_folder
 from factorywager.project.survey.loaders.commands import ENV_FILE_OPTION, find_command_uses, is_docker_command
 from factorywager.project.survey.loaders.uses import LoaderUse
+from factorywager.project.survey.packages import read_package
 
 from .commands import DOCKER_ADVICE, PM2, PM2_IN_FOREGROUND
 from .record import BrokenStart, list_project_files
@@ -82,34 +82,32 @@ def find_installed_starts(survey: Survey) -> Iterator[BrokenStart]:
     """The systemd services of this machine that use one of the repository's dotenv files or run beside it."""
     config = os.environ.get("XDG_CONFIG_HOME") or os.path.join(user_home() or os.sep, ".config")
     for folder in (os.path.join(config, "systemd", "user"), _SYSTEM_UNITS):
-        with suppress(OSError):
-            for path in join_paths(folder, sorted(filter(is_unit_file, os.listdir(folder)))):
-                text = survey.read_text(path)
-                if _is_served(text):
-                    continue
+        for path in read_folder(folder).list_files(is_unit_file):
+            text = survey.read_text(path)
+            if _is_served(text):
+                continue
 
-                working = _read_setting(text, "WorkingDirectory")
-                named = [os.path.join(*working[-1:], file) for file in _list_unit_files(text)]
-                named += _list_loaded_files(survey, path, text, working[-1:])
-                if files := _find_same_files(survey, named):
-                    yield BrokenStart(_choose_advice(text), path, files, is_repeated=True)
-                    continue
-                beside = (os.path.join(directory, ".env") for directory in working)
-                yield BrokenStart(_SYSTEMD, path, _find_same_files(survey, beside), needs_loader=True, is_repeated=True)
+            working = _read_setting(text, "WorkingDirectory")
+            named = [os.path.join(*working[-1:], file) for file in _list_unit_files(text)]
+            named += _list_loaded_files(survey, path, text, working[-1:])
+            if files := _find_same_files(survey, named):
+                yield BrokenStart(_choose_advice(text), path, files, is_repeated=True)
+                continue
+            beside = (os.path.join(directory, ".env") for directory in working)
+            yield BrokenStart(_SYSTEMD, path, _find_same_files(survey, beside), needs_loader=True, is_repeated=True)
 
     for folder in (os.path.join(config, "containers", "systemd"), _SYSTEM_QUADLETS):
-        with suppress(OSError):
-            for path in join_paths(folder, sorted(filter(is_quadlet_file, os.listdir(folder)))):
-                text = survey.read_text(path)
-                files = _find_same_files(survey, join_paths(folder, _list_quadlet_files(text)))
-                yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
+        for path in read_folder(folder).list_files(is_quadlet_file):
+            text = survey.read_text(path)
+            files = _find_same_files(survey, join_paths(folder, _list_quadlet_files(text)))
+            yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
 
 
 def find_php_starts(survey: Survey, uses: Iterable[LoaderUse]) -> Iterator[BrokenStart]:
     """One start for each PHP app.  Its server is usually configured outside the repository."""
     projects = {survey.find_project(os.path.dirname(use.evidence)): use for use in uses if _is_php(use)}
     for project, use in projects.items():
-        is_laravel = "laravel/framework" in survey.read_text(os.path.join(project, "composer.json"))
+        is_laravel = "laravel/framework" in read_package(project, "composer.json").dependencies
         files = [file for file in survey.dotenv_files if os.path.dirname(file) in map(os.path.dirname, use.paths)]
         # It has no `way`, and so stays a warning: most developers serve a PHP app with one of these.
         yield BrokenStart(_LARAVEL if is_laravel else _PHP, use.evidence, files)

@@ -8,9 +8,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
-from factorywager.project.survey.files import read_text, remove_comments
+from factorywager.project.survey.files import MAKEFILES, read_text, remove_comments
 
-_FILE_NAMES: Final = ("GNUmakefile", "makefile", "Makefile")  # in the order in which make looks for them
 _RULE: Final = r"(?m)^([^\s=:][^=:\n]*):(?!:?=)([^#\n]*).*\n((?:\t.*\n|\n|(?:ifn?eq|ifn?def|else|endif)\b.*\n)*)"
 _CONDITIONAL: Final = r"(?ms)^ *if(?:n?eq|n?def)\b.*?^ *endif\b"
 _OTHER_FILE_OPTIONS: Final = ("-C", "-f", "--directory", "--file", "--makefile")
@@ -32,7 +31,7 @@ def list_recipe_lines(arguments: Sequence[str], directory: str) -> list[str]:
 
 def read_makefile(directory: str) -> str:
     """Return the text of the file that make reads in a folder, without its comments."""
-    texts = (read_text(os.path.join(directory, name)) for name in _FILE_NAMES)
+    texts = (read_text(os.path.join(directory, name)) for name in MAKEFILES)
     return remove_comments(next(filter(None, texts), "").replace("\r\n", "\n"))
 
 
