@@ -70,9 +70,9 @@ def _search(root: str, missing: Collection[str], *, expected: set[str], is_thoro
         return set(tags)
     if tracked is not None:
         return set(_ask_git(root, "--others", "--exclude-standard") or tracked)
-    from .survey.files import walk_sources
+    from .survey.files import Survey
 
-    return {folder.path for folder in walk_sources(root, None)}
+    return set(Survey(root).folders)
 
 
 def _ask_git(root: str, *options: str) -> dict[str, str] | None:

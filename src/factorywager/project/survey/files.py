@@ -333,10 +333,3 @@ def identify_runner(path: str) -> str | None:
         return "just"
     is_taskfile = path.endswith(YAML_SUFFIXES) and re.search("(?m)^(?:tasks|includes):", read_text(path))
     return "task" if is_taskfile else None
-
-
-# Earlier names, until their last callers have moved.
-
-
-def walk_sources(top: str, limit: int | None) -> Iterator[Folder]:
-    return (Folder(path, names, []) for path, names in Survey(top, NEARBY if limit else WHOLE).folders.items())
