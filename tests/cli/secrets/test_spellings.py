@@ -246,7 +246,7 @@ def test_commands_at_a_monorepo_root_find_the_variables_of_its_apps(command: Com
     (app / ".env").write_text("WEB_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
     command.fw("import")
     assert command.fw("get WEB_TOKEN").out == b"Vx8Rm2Kq9TzLw4aa\n"
-    assert "apps/web" in command.fw("list").err
+    assert "apps/web" in command.fw("list").text
     (entry,) = _list_all(command)
     command.fw("set WEB_TOKEN --service", entry.rpartition("/")[0], stdin="example-new")
     assert (_list_all(command), command.fw("get WEB_TOKEN").out) == ([entry], b"example-new\n")

@@ -76,6 +76,11 @@ class ListedProfile(TypedDict):
     restricted: Annotated[bool, Schema(description="whether it has its own team file and members")]
 
 
+class UnsharedSecret(TypedDict):
+    service: str
+    name: str
+
+
 class StatusReport(TypedDict):
     """The entries of a store or a project that need attention."""
 
@@ -83,6 +88,7 @@ class StatusReport(TypedDict):
     entries: int
     found: list[StatusFinding]
     missing: Annotated[list[str], Schema(description="the project's required variables that have no value")]
+    unshared: Annotated[list[UnsharedSecret], Schema(description="your secrets that the project's team lacks")]
     warnings: Annotated[list[str], Schema(description="warnings about dotenv files, git hooks and backup timers")]
     unknown: Annotated[list[str], Schema(description="checks that could not be completed, with the reason")]
     backup: Annotated[Timestamp | None, Schema(description="when this store was last backed up on this computer")]

@@ -53,6 +53,8 @@ class OverviewFields(NamedTuple):
         protected: the secrets that need a passphrase or a hardware key; see `OverviewBuilder.load_protected`.
         missing: variables that the project requires and that no source has.
         setup_command: asks for their values.
+        unshared: the entries that `fw team push` would add to the team file.
+        push_command: shares them.
         failures: sources that could not be read, each with the reason.
         warnings: about the project's dotenv files, git hooks and backup timers, each a sentence with advice.
         by_hand: entries whose next value a person creates, by that file.
@@ -89,6 +91,8 @@ class OverviewFields(NamedTuple):
     protected: Set[Ref] = frozenset()
     missing: Sequence[str] = ()
     setup_command: str = "fw setup"
+    unshared: Sequence[Ref] = ()
+    push_command: str = "fw team push"
     failures: Sequence[str] = ()
     warnings: Sequence[str] = ()
     by_hand: Set[Ref] = frozenset()

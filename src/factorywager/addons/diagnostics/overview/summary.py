@@ -50,13 +50,18 @@ def list_notes(overview: Overview, *, verbose: bool = False) -> list[str]:
         lines = [*_list_unscanned(overview), *overview.failures, *overview.unknown, *_summarize_unchecked(overview)]
     if overview.is_everywhere:
         lines.append(f"This covers only the store. Run `fw checkup{overview.option}` to find plaintext credentials.")
-    return [*describe_missing(overview), *_describe_backup_state(overview), *lines]
+    return [*describe_missing(overview), *_describe_unshared(overview), *_describe_backup_state(overview), *lines]
 
 
 def describe_missing(overview: Overview) -> list[str]:
     """A note on the required variables that have no value."""
     names = join_first(overview.missing, _MAX_LISTED)
     return [f"Missing: {names}. Run `{overview.setup_command}` to enter the values."] if names else []
+
+
+def _describe_unshared(overview: Overview) -> list[str]:
+    names = join_first([overview.get_label(ref) for ref in overview.unshared], _MAX_LISTED)
+    return [f"Not shared with the team: {names}. Run `{overview.push_command}`."] if names else []
 
 
 def _summarize_unchecked(overview: Overview) -> list[str]:

@@ -159,7 +159,11 @@ def _find_missing(inventory: Inventory) -> Iterator[str]:
         if resolver is inventory.resolvers[0]:
             yield from _list_missing_in_folder(inventory, resolver, list(resolver.manifest.declarations))
         else:
-            app_variables = list(resolver.dotenv.layouts[-1].table.variables)
+            # The root reports its own variables, unless the app's dotenv file has them too.
+            tables = (table for table in resolver.manifest.dotenvs if table.directory == folder)
+            imported = {name for table in tables for name in table.variables}
+            at_root = inventory.resolvers[0].manifest.declarations
+            app_variables = [name for name in resolver.manifest.declarations if name in imported or name not in at_root]
             for name in _list_missing_in_folder(inventory, resolver, app_variables):
                 yield f"{name} ({format_path(folder)})"
 

@@ -152,6 +152,15 @@ class ListedSecret(TypedDict):
     protected: NotRequired[
         Annotated[bool, Schema(description="in a project or with --show, true for a protected secret")]
     ]
+    app: NotRequired[
+        Annotated[str | None, Schema(description="at a monorepo's root, the app's folder; null if all apps have it")]
+    ]
+    team: NotRequired[
+        Annotated[
+            Literal["shared", "changed", "not shared", "personal", "outdated"] | None,
+            Schema(description="at a monorepo's root, how your value compares with the team's; null without a team"),
+        ]
+    ]
     source: NotRequired[Annotated[str, Schema(description="for a project's variable in another source, its place")]]
 
 
