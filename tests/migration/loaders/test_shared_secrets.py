@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -79,10 +80,10 @@ def test_apps_own_dotenv_value_overrides_the_roots_secret_unless_it_is_a_sample(
     _import(user)
     assert "warning" not in user.fw("set SENTRY_TOKEN", stdin=OTHER).err
     assert _run_in(user, "web")[1] == OTHER
-    write(user, {"apps/web/.env": read(user, "apps/web/.env").replace("changeme", SECRET)})
+    write(user, {"apps/web/.env": re.sub("SENTRY_TOKEN=.*", f"SENTRY_TOKEN={SECRET}", read(user, "apps/web/.env"))})
     assert "SENTRY_TOKEN is set in apps/web/.env" in user.fw("set SENTRY_TOKEN --yes", stdin=f"{OTHER}2").err
     assert (_run_in(user, "api")[1], _run_in(user, "web")[1]) == (f"{OTHER}2", SECRET)
-    assert "shared SENTRY_TOKEN; run `fw run` in apps/web to" in user.fw(f"run -- {APPS}").err
+    assert [token for _, token in _parse(user.fw(f"run -- {APPS}").text)] == [f"{OTHER}2", SECRET]
     assert "overrides that" not in user.shell("cd apps/web; fw check 2>&1")
     user.fw("import --undo --all")
     assert [token for _, token in _parse(user.shell(APPS))] == [f"{OTHER}2", SECRET]

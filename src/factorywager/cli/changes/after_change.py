@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.model import Ref
     from factorywager.project.project import Project
-    from factorywager.project.resolver import Resolver
 
 
 def check_changes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
@@ -77,7 +76,7 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
             variables = _map_variables(project, written) | _map_unread_variables(session, project, written)
             check_written(session, project, variables, is_named=session.intent.names_secrets)
             _warn_of_apps(session, written)
-            _warn_of_app_lines(session, project, variables)
+            _update_app_lines(session, project, variables)
             if session.intent.runs("undeclared"):
                 _warn_of_undeclared(session, project, set(written) - set(variables.values()))
         if deleted:
@@ -139,10 +138,11 @@ def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
         warn_of_app_values(session, variable)
 
 
-def _warn_of_app_lines(session: Session, project: Project, variables: Collection[str]) -> None:
-    """In a monorepo, name the apps' lines that win over the shared values."""
+def _update_app_lines(session: Session, project: Project, variables: Collection[str]) -> None:
+    """In a monorepo, link the apps' samples to the shared values, and name the lines that win over those."""
     if not project.manifest.members:
         return
+    from factorywager.cli.project.inherited_links import link_inherited
     from factorywager.project.dotenv.checks.hiding import find_hidden_values
     from factorywager.project.dotenv.grouping import group_warnings
 
@@ -154,17 +154,5 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
                 hiding = session.run(find_hidden_values(member, filter(member.dotenv.is_own, shared)))
                 for warning in group_warnings(line.warning for line in hiding):
                     session.output.warning(warning)
-                for name in shared:
-                    _warn_of_app_sample(session, member, name)
-
-
-def _warn_of_app_sample(session: Session, member: Resolver, name: str) -> None:
-    """A reference at the root leaves the choice to the loaders, so an app keeps its empty or sample line."""
-    layout = member.dotenv.layout_by_variable.get(name)
-    shared_line = None if layout is None or member.dotenv.is_own(name) else layout.find_base_line(name)
-    file = member.dotenv.layouts[-1].find_base_file(name)
-    if shared_line is not None and shared_line.form == "reference" and file and not file.lines[name].refers_to_store:
-        session.output.warning(
-            f"{name} has a line in {file.format_location(name)}, so that app does not get the shared value; "
-            "remove that line to use it"
-        )
+                if member.dotenv.layouts[-1].is_set_up and not member.manifest.has_selected_profile:
+                    link_inherited(session, member, shared)

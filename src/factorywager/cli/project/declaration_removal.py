@@ -51,6 +51,11 @@ class DeclarationRemoval(NamedTuple):
             change.write(dry_run=True)
             # The lines go first: only a variable that is still declared can be removed again after a kill.
             files = [] if self.layout is None else remove_links(session, self.layout, name, every_profile=True)
+            if current.project(session).manifest.members:
+                from .inherited_links import list_inheriting_layouts
+
+                for layout in list_inheriting_layouts(current.resolver(session), name):
+                    files += remove_links(session, layout, name)
             with keep_permission(name, session.settings.profiles):
                 change.write(dry_run=session.dry_run)
         return describe_removal(session, name, [format_path(change.path), *files])

@@ -234,6 +234,13 @@ class UnusedVariable(TypedDict):
     place: str
 
 
+class AppChecked(TypedDict):
+    """An app below the root of a monorepo."""
+
+    folder: str
+    problems: list[str]
+
+
 class Checked(TypedDict):
     schema_version: Literal[1]
     project: str
@@ -243,6 +250,7 @@ class Checked(TypedDict):
     differs_from_team: Annotated[list[str], Schema(description="variables whose value differs from the team file")]
     inherited: Annotated[list[str], Schema(description="secrets whose value the selected profile only inherits")]
     warnings: Annotated[list[str], Schema(description="warnings about the project's imported dotenv files")]
+    apps: list[AppChecked]
     undeclared: Annotated[list[UndeclaredVariable] | None, Schema(description="null without --code")]
     unused: Annotated[list[UnusedVariable] | None, Schema(description="null without --code")]
 

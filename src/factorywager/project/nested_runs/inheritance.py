@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.flow import Deadline
 from factorywager.model import Secret
 from factorywager.model.msys import build_msys_exclusions
-from factorywager.model.settings import HOOK_STATE, PROFILE, STORE, Settings
+from factorywager.model.settings import ENTERED_APP_VARIABLE, HOOK_STATE, PROFILE, STORE, Settings
 from factorywager.model.wsl import build_wslenv
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.system.files.reading import FileKind, encode_variable, read_user_file
@@ -125,6 +125,8 @@ class InheritedEnvironment:
         settings = settings or Settings.current()
         record = read_delivery_record(self.caller_variables)
         self.overridden = {name: record.pop(name) for name in (PROFILE.variable, STORE.variable) if name in record}
+        if ENTERED_APP_VARIABLE in environment:
+            record |= _find_entered(environment, record)
         selection = _Selection(project, settings, record)
 
         for name, origin in record.items():
@@ -325,6 +327,14 @@ def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> 
     # The path of a file in memory, /proc/PID/fd/N, is a symbolic link.
     value = os.fsencode(text) if declaration.file is None else read_user_file(text, _VALUE_FILE, Deadline(None)).raw
     return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(value), "the environment")
+
+
+def _find_entered(environment: Mapping[str, str], record: Mapping[str, VariableOrigin]) -> dict[str, VariableOrigin]:
+    """Return the origins of the variables that Node's preload has set for an app. Turborepo drops the record."""
+    from factorywager.project.dotenv.app_environments import list_entered_names, name_app_variable
+
+    origin = record.get(name_app_variable(environment[ENTERED_APP_VARIABLE]), _HOOK_ORIGIN)
+    return dict.fromkeys(list_entered_names(environment), origin)
 
 
 def _get_delivered_variable(declaration: Declaration) -> str:

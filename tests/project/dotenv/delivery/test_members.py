@@ -296,3 +296,21 @@ def test_an_app_s_test_file_does_not_keep_the_root_s_secret_from_the_tests_of_an
     assert ("KEY" in delivered.variables) == is_passed
     is_right = is_passed or command in ("npm --prefix api test", "npm test -w api")
     delivered.assert_messages(None if is_right else "warning: KEY is set in api/.env.test, so the stored value is not")
+
+
+@pytest.mark.parametrize(("web", "expected"), [({}, "a"), (TEST_FILE, None)])
+def test_an_app_without_its_file_gets_a_value_that_another_app_s_reference_has_too(
+    shop: Checkout, web: Files, expected: str | None
+) -> None:
+    _add_monorepo(shop, "", PYTHON, api="KEY=a # reference", web="KEY=a # reference")
+    shop.write({f"web/{name}": text for name, text in web.items()})
+    (shop.root / "api/.env").unlink()
+    delivered = shop.deliver("make dev")
+    assert delivered.variables.get("KEY") == expected
+    delivered.assert_messages(None if expected else "warning: from the root, api cannot get KEY without a reference")
+
+
+def test_an_app_s_reference_gets_a_value_that_is_typed_into_the_root_s_file(shop: Checkout) -> None:
+    shop.add({".env": "KEY=typed"}, PYTHON, members=["web"], declare={"KEY": ""})
+    shop.add({".env": "KEY= # reference"}, PYTHON, folder="web", declare={"KEY": None})
+    assert shop.deliver("make dev").variables["web/.env:KEY"] == "typed"

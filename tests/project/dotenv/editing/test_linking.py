@@ -58,21 +58,11 @@ def test_plan_links_replaces_a_line_that_env_local_overrides_only_if_no_value_is
     assert _list_edited_files(shop, files, replaced=["KEY"], agreed=agreed) == edited
 
 
-@pytest.mark.parametrize(
-    ("path", "text", "form"),
-    [
-        ("web/.env", "KEY=own", "KEY=${FW_"),
-        ("web/.env", "PORT=1", "# KEY=fw:"),
-        ("web/.env.example", "KEY=", "# KEY=fw:"),
-    ],
-)
-def test_the_only_member_s_new_secret_gets_a_reference_if_another_app_sets_the_name(
-    shop: Checkout, monkeypatch: pytest.MonkeyPatch, path: str, text: str, form: str
-) -> None:
-    shop.add({f"apps/{path}": text}, members=["apps/api"])
+def test_an_app_s_new_secret_gets_a_reference(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.add({}, members=["apps/api"])
     shop.add({".env": "OLD=a # comment"}, PYTHON, folder="apps/api", declare={"KEY": ""})
     monkeypatch.chdir("apps/api")
     resolver = shop.open()
     layout = resolver.dotenv.layouts[-1]
     [(change, _)] = plan_links(layout, resolver.manifest, layout.imported, {"KEY": "new"}, (), replaces_samples=False)
-    assert f"\n{form}" in change.after.decode()
+    assert "\nKEY=${FW_" in change.after.decode()

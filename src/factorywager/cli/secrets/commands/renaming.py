@@ -245,6 +245,11 @@ def introduce_variable(
             raise ConflictError(f"{old} keeps its name", hint="run the command again once the manifest can be changed")
     if (layout := current.resolver(session).dotenv.layout_by_variable.get(old)) is not None:
         rename_links(session, layout, old, new[0], new[1].name, kept)
+    if current.project(session).manifest.members and old in current.project(session).manifest.declarations:
+        from factorywager.cli.project.inherited_links import list_inheriting_layouts
+
+        for app_layout in list_inheriting_layouts(current.resolver(session), old):
+            rename_links(session, app_layout, old, new[0], new[1].name, kept)
     return [] if session.can_prompt_at_terminal else notes[:1]
 
 

@@ -1,0 +1,199 @@
+"""Find the values that do not reach an app from a workspace's root, and give a Node app those through the preload.
+
+`delivery` defines the terms. A value arrives through a reference, or as the plain variable. The latter fails if
+another app needs a different value, Turborepo drops it, or the app's loader reads only the file.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cached_property, partial
+from typing import TYPE_CHECKING
+
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.project.dotenv.forms import find_reference_obstacle
+from factorywager.project.dotenv.grouping import VariableWarning
+from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.syntax.loaders import NODE, TURBO, is_expanded_again
+from factorywager.project.location import is_within
+from factorywager.project.manifest.compiled import DotenvTable
+
+from .routing import misses_plain_variables
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.resolver import Resolver
+    from factorywager.project.survey.turbo_config import TurboConfig
+
+
+class AppNeeds(NamedTuple):
+    """What one app needs besides its references.
+
+    Attributes:
+        values: the plain variables, its own and inherited ones.
+        overridden: the variables for which its loader has another value than the root's plain one.
+    """
+
+    layout: DotenvLayout
+    service: str
+    values: Mapping[str, str]
+    overridden: Collection[str] = ()
+
+
+class Undelivered(NamedTuple):
+    """A value that an app lacks, and the command that gives it a reference: ``setup`` or ``import``."""
+
+    directory: str
+    variable: str
+    command: str
+
+
+class Arrivals:
+    """Follows the plain variables to each started app.
+
+    Args:
+        plain: the variables that the command gets.
+
+    Attributes:
+        preloaded: by folder, the values that the preload sets or, for ``None``, removes.
+        services: each app's, by folder.
+        missed: the variables that an app still lacks.
+        undelivered: those of them that a reference would deliver.
+    """
+
+    def __init__(self, root: Resolver, request: DeliveryRequest, plain: Mapping[str, str]) -> None:
+        self._root = root
+        self._request = request
+        self._plain = plain
+        self._needed: dict[str, Collection[str]] = {}
+        self.preloaded: dict[str, dict[str, str | None]] = {}
+        self.services: dict[str, str] = {}
+        self.missed: set[str] = set()
+        self.undelivered: list[Undelivered] = []
+
+    def add_app(self, app: AppNeeds) -> None:
+        """Note how each value reaches an app, or that it does not."""
+        layout = app.layout
+        directory = layout.table.directory
+        self.services[directory] = app.service
+        self._needed[directory] = app.values
+        may_preload = self._request.is_for_run and _runs_in_node(layout)
+
+        for name, value in app.values.items():
+            is_set = self._plain.get(name) == value
+            if may_preload and _takes_variable(layout, name, value):
+                if not is_set or self._may_drop(name):
+                    self.preloaded.setdefault(directory, {})[name] = value
+            elif not is_set or self._drops(layout, name, directory) or _reads_only_file(layout):
+                self._add_missed(layout, name, value, directory)
+
+        for name in app.overridden:
+            if name in app.values or name not in self._plain or self._drops(layout, name, directory):
+                continue
+            if may_preload:
+                self.preloaded.setdefault(directory, {})[name] = None
+            else:
+                self.missed.add(name)
+
+    def add_root_file(self, layout: DotenvLayout, values: Mapping[str, str], members: Collection[str]) -> None:
+        """Follow the variables that Turborepo's tasks read from the root's file, if that has no reference for them.
+
+        Args:
+            members: their folders. Call `add_app` first.
+        """
+        unlinked = {name: value for name, value in values.items() if _lacks_reference(layout, name)}
+        if not (self._request.is_for_run and unlinked and TURBO in layout.table.loaders):
+            return
+        from factorywager.project.survey.scripts.workspaces import list_packages
+
+        unlinked = {name: value for name, value in unlinked.items() if self._may_drop(name)}
+        for folder in dict.fromkeys([*members, *list_packages(layout.table.directory)] if unlinked else ()):
+            own_files = DotenvLayout(DotenvTable(folder), folder)
+            for name, value in unlinked.items():
+                if name in self._needed.get(folder, ()) or own_files.find_rivals(name, None):
+                    continue
+                if _runs_in_node(layout) and _takes_variable(layout, name, value):
+                    self.preloaded.setdefault(folder, {})[name] = value
+                elif folder in members and self._drops(layout, name, folder):
+                    self._add_missed(layout, name, value, folder)
+
+    def _add_missed(self, layout: DotenvLayout, name: str, value: str, folder: str) -> None:
+        self.missed.add(name)
+        # An app whose loader cannot expand a reference has to start in its own folder.
+        if not layout.loaders or find_reference_obstacle(layout.loaders, value, has_plain=False) is not None:
+            return
+        line = layout.find_line(name)
+        if line is None or line.form == "value":
+            self.undelivered.append(Undelivered(folder, name, "setup"))
+        # A run turns a comment into a reference by itself if no plain variable would arrive.
+        elif line.form == "comment" and not misses_plain_variables(layout):
+            self.undelivered.append(Undelivered(folder, name, "import"))
+
+    def _may_drop(self, name: str) -> bool:
+        from factorywager.project.dotenv.turbo_filter import may_drop
+
+        return self._turbo is not None and may_drop(self._turbo, name)
+
+    def _drops(self, layout: DotenvLayout, name: str, folder: str) -> bool:
+        from factorywager.project.dotenv.turbo_filter import drops
+
+        is_strict = TURBO in layout.table.loaders
+        return is_strict and self._turbo is not None and drops(self._turbo, name, folder)
+
+    @cached_property
+    def _turbo(self) -> TurboConfig | None:
+        from .turborepo import find_strict_config
+
+        return find_strict_config(self._request, self._root.project)
+
+
+def describe_unlinked(root: Resolver, undelivered: Sequence[Undelivered]) -> Iterator[VariableWarning]:
+    """Yield a warning for each variable that `fw setup` would deliver."""
+    from factorywager.project.hints import format_project_command
+
+    folders: dict[str, list[str]] = {}
+    for directory, name, command in undelivered:
+        if command == "setup":
+            folders.setdefault(name, []).append(format_path(directory))
+    setup = format_project_command(root, "setup")
+    for name, apps in folders.items():
+        yield VariableWarning(name, partial(_describe_unlinked, join_first(apps), setup))
+
+
+def _describe_unlinked(apps: str, setup: str, names: Sequence[str]) -> str:
+    return f"from the root, {apps} cannot get {join_first(names)} without a reference; run `{setup}`"
+
+
+def has_other_line(layout: DotenvLayout, name: str) -> bool:
+    """Whether another of an app's own files, such as ``.env.test``, sets a variable."""
+    rivals = layout.find_rivals(name, layout.find_base_file(name))
+    return any(is_within(file.path, layout.table.directory) for file in rivals)
+
+
+def _runs_in_node(layout: DotenvLayout) -> bool:
+    """Whether only Node reads an app's variables, in the app's folder. Nx starts its tasks at the root."""
+    if not layout.table.files:
+        return os.path.isfile(layout.resolve_path("package.json"))
+    return bool(layout.loaders) and all(loader.runtime == NODE and not loader.is_isolated for loader in layout.loaders)
+
+
+def _takes_variable(layout: DotenvLayout, name: str, value: str) -> bool:
+    """Whether every loader leaves the plain variable as it is."""
+    if any(loader.ignores_environment for loader in layout.loaders):
+        return False
+    line = layout.find_base_line(name)
+    if line is None or line.form == "comment":
+        return True
+    return not any(loader.overrides for loader in layout.loaders) and not is_expanded_again(layout.loaders, value)
+
+
+def _lacks_reference(layout: DotenvLayout, name: str) -> bool:
+    line = layout.find_base_line(name)
+    return name in layout.table.variables and (line is None or line.form != "reference")
+
+
+def _reads_only_file(layout: DotenvLayout) -> bool:
+    return bool(layout.loaders) and all(loader.ignores_environment for loader in layout.loaders)
