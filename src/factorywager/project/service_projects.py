@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -22,13 +22,33 @@ def map_services_to_projects(folder: str | None, selected: Sequence[str]) -> dic
         folder: where to start; ``None`` for the current directory.
         selected: the profiles to try first.
     """
+    projects: dict[str, Project] = {}
+    for project in _iterate_projects(folder, selected):
+        projects = dict.fromkeys(project.manifest.services, project) | projects
+    return projects
+
+
+class ServiceFinder:
+    """Looks a service up as in `map_services_to_projects`, but loads only as many projects as that takes."""
+
+    def __init__(self, selected: Sequence[str]) -> None:
+        self._unread = _iterate_projects(None, selected)
+        self._projects: dict[str, Project] = {}
+
+    def find_project(self, service: str) -> Project | None:
+        while service not in self._projects and (project := next(self._unread, None)) is not None:
+            for name in project.manifest.services:
+                self._projects.setdefault(name, project)
+        return self._projects.get(service)
+
+
+def _iterate_projects(folder: str | None, selected: Sequence[str]) -> Iterator[Project]:
     if not may_have_project(folder or get_current_directory()):
-        return {}
+        return
     from factorywager.model import __version__
 
     from .project import load_project
 
-    projects: dict[str, Project] = {}
     selected_profiles = tuple(selected)
     # Each item is a directory and the profiles to load it with. The loop appends the items that it discovers.
     queue: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected_profiles), (folder, ())]
@@ -36,7 +56,7 @@ def map_services_to_projects(folder: str | None, selected: Sequence[str]) -> dic
     for directory, profiles in queue:
         with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
             project = load_project(directory, profiles, os.environ, __version__)
-            projects = dict.fromkeys(project.manifest.services, project) | projects
+            yield project
 
             discovered: list[tuple[str | None, tuple[str, ...]]] = []
             for profile in project.profiles:
@@ -47,7 +67,6 @@ def map_services_to_projects(folder: str | None, selected: Sequence[str]) -> dic
                 discovered += [(member, selected_profiles), (member, ())]
             queue += [item for item in dict.fromkeys(discovered) if item not in queued]
             queued.update(discovered)
-    return projects
 
 
 def find_owning_project(folder: str | None, service: str) -> Project | None:

@@ -120,6 +120,20 @@ def test_import_lists_a_renamed_app_under_its_new_name(imported: Workspace) -> N
     assert imported.fw_in("backend", "get API_TOKEN") == API
 
 
+@pytest.mark.parametrize(("folder", "is_app"), [("tools/seed", True), ("tests/demo", False)])
+def test_project_init_lists_a_new_app(imported: Workspace, folder: str, is_app: bool) -> None:
+    write(imported, {".git/HEAD": "", f"{folder}/.env.example": "SEED_TOKEN=\n"})
+    imported.fw_in(f"../{folder}", "project init")
+    assert (folder in read_manifest(imported)["project"]["members"]) == is_app
+
+
+def test_a_copy_keeps_an_expiry_date(copied: Workspace) -> None:
+    copied.fw_in("web", "set API_TOKEN --expires 30d", NEW)
+    fw("import")
+    original, copy = (run(Operations(open_vault()).list(f"local.shop.{app}"))[0] for app in ("web", "admin"))
+    assert copy.expires == original.expires is not None
+
+
 @pytest.mark.parametrize("line", ["set API_TOKEN", "set API_TOKEN --profile production", "delete API_TOKEN --yes"])
 def test_a_copy_cannot_change_its_original(copied: Workspace, line: str) -> None:
     assert "apps/admin is a copy of apps/web" in copied.fw_in("admin", line, NEW, status=12)
@@ -230,6 +244,13 @@ def test_undo_all_fills_the_files_of_a_copy_and_of_its_original(copied: Workspac
     for app in ("web", "admin"):
         assert read(copied, f"apps/{app}/.env") == FILES["apps/web/.env"]
         assert read(copied, f"apps/{app}/.env.production") == FILES["apps/web/.env.production"]
+
+
+def test_undo_all_writes_a_copy_s_value_that_no_file_refers_to(copied: Workspace) -> None:
+    os.remove("apps/admin/.env.production")
+    fw("import")
+    fw("import --undo --all")
+    assert LIVE in read(copied, "apps/admin/.env.production")
 
 
 def test_undo_all_in_a_copy_does_not_advise_deleting_the_original_s_secrets(copied: Workspace) -> None:

@@ -54,6 +54,10 @@ def run(session: Session, options: Options) -> Result[Initialized]:
     reject_existing_manifest(directory)
     draft = draft_manifest(session, options, directory, options.files)
     ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)
+    if not options.dry_run:
+        from factorywager.migration.importing.root_manifest import list_new_app
+
+        list_new_app(directory)
     if draft.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
             f"`fw secret migrate` stored this directory's secrets in the shared service {DEFAULT_SERVICE}, where other "

@@ -10,9 +10,10 @@ from factorywager.migration.checkout import load_project
 from factorywager.model.paths import identify_path, make_relative_path
 from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
-from factorywager.project.workspace import find_apps, find_copies, find_deleted_apps
+from factorywager.project.workspace import find_apps, find_copies, find_deleted_apps, find_original
 
 from .manifests import draft_manifest
+from .targets import find_existing_target
 
 if TYPE_CHECKING:
     from factorywager.project.manifest_file import ManifestChange
@@ -48,6 +49,24 @@ def draft_root_manifest(
 
     shared = _list_shared_profiles(apps, profiles)
     return draft_manifest(root, plan, members=None if current == listed else current, profiles=shared)
+
+
+def plan_listing(root_folder: str, apps: Sequence[str]) -> ManifestChange | None:
+    """Return the change that adds apps to a workspace's ``members``; ``None`` if that folder lists no apps."""
+    root = find_existing_target(root_folder)
+    if not root.manifest_tables.get("project", {}).get("members"):
+        return None
+    return draft_root_manifest(root, None, apps)
+
+
+def list_new_app(folder: str) -> None:
+    """List a folder that has just got a manifest, so that `fw run` at the root finds it before ``git add``."""
+    app = load_project(folder)
+    # A fixture's manifest makes no app.
+    if app is None or folder not in find_apps(app, is_thorough=True) or find_original(app) is not None:
+        return
+    if change := plan_listing(app.root, [folder]):
+        change.write()
 
 
 def _load_apps(root: Project) -> list[Project]:

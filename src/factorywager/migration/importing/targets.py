@@ -198,9 +198,9 @@ def _find_service_above(
     if parent_project is not None and can_manifest_cover(parent_project.directory, folder):
         return parent_project.manifest.service
     # A package's name, as in `local.api`, is that of many other repositories' apps too.
-    if root is not None and known.is_local and known.previous is None and can_manifest_cover(root.folder, folder):
-        return root.service
-    return None
+    if root is None or not known.is_local or known.previous or not can_manifest_cover(root.folder, folder):
+        return None
+    return None if (known.derived or "").startswith(f"{root.service}.") else root.service
 
 
 def _list_members(project: Project, excluded: str) -> list[str]:

@@ -16,7 +16,7 @@ from factorywager.migration.checkout import load_project
 from factorywager.migration.commands import ownership
 from factorywager.migration.commands.migrated_document import build_migration_document, describe_step
 from factorywager.migration.importing.cautions import join_names
-from factorywager.migration.importing.root_manifest import draft_root_manifest
+from factorywager.migration.importing.root_manifest import plan_listing
 from factorywager.migration.importing.separation import Separation, make_jobs, plan_separation
 from factorywager.migration.importing.targets import find_existing_target, find_project
 from factorywager.migration.migrations import Migrator
@@ -40,7 +40,6 @@ if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.migration.commands.documents import Migrated
     from factorywager.migration.importing.copied_values import CopiedValue
-    from factorywager.project.manifest_file import ManifestChange
     from factorywager.project.project import Project
 
 
@@ -154,7 +153,8 @@ def _carry_out(session: Session, migrations: Migrator, separations: Sequence[Sep
     batch = os.urandom(8).hex()
     *others, last = separations
     jobs = [job for separation in others for job in make_jobs(separation, batch, ())]
-    jobs += make_jobs(last, batch, _plan_listing(separations))
+    listing = plan_listing(last.app.root, [separation.app.directory for separation in separations])
+    jobs += make_jobs(last, batch, [listing] if listing else [])
     progresses = [MigrationProgress() for _ in jobs]
     copies = [(plan, value) for plan in separations for value in plan.copied.values]
     session.new_services.update(plan.locate_copy(value).service for plan, value in copies)
@@ -172,14 +172,6 @@ def _carry_out(session: Session, migrations: Migrator, separations: Sequence[Sep
     for separation in separations:
         claim_service(separation.app.directory, separation.service)
     return progresses
-
-
-def _plan_listing(separations: Sequence[Separation]) -> list[ManifestChange]:
-    """Return the change that adds the apps to ``members``. They are apps without it too."""
-    root = find_existing_target(separations[0].app.root)
-    if not root.manifest_tables.get("project", {}).get("members"):
-        return []
-    return list(filter(None, [draft_root_manifest(root, None, [plan.app.directory for plan in separations])]))
 
 
 def _write_directly(session: Session, separation: Separation, value: CopiedValue) -> None:
