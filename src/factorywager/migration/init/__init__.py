@@ -1,4 +1,4 @@
-"""Work out which variables a project needs, for `init` and `check --code`.  Nothing here finds a value.
+"""Work out which variables a project needs, for `init`.  Nothing here finds a value.
 
-Start at `discovery`. ``env_reads/`` finds the variables that source code reads.
+Start at `discovery`. `project.survey.variable_usage` finds the variables that source code reads.
 """

@@ -21,7 +21,7 @@ from factorywager.project.survey.loaders.commands import (
 )
 from factorywager.project.survey.packages import JSON_MANIFESTS, read_package
 
-from .record import BrokenStart, list_files_below, list_project_files
+from .record import BrokenStart, list_files_below, list_project_files, may_start_app
 
 DOCKER_ADVICE: Final = "pass each one as in `{run} --only {name} -- docker run -e {name} …`"
 PM2: Final = (
@@ -75,10 +75,10 @@ def find_compose_files_with_other_env(survey: Survey) -> set[str]:
 
 def _list_compose_commands(survey: Survey) -> Iterator[tuple[str, list[str]]]:
     """Yield the Compose commands of scripts, READMEs and GitHub's workflows, as `_split_commands` does."""
-    paths = (f"{folder}{os.sep}{name}" for folder, names in survey.folders.items() for name in names)
+    paths = survey.list_files(may_start_app)
     texts = {path: _read_commands(survey, path) for path in paths}
     workflows = read_folder(os.path.join(survey.top, ".github", "workflows"))
-    texts |= {path: survey.read_text(path) for path in join_paths(workflows.path, workflows.files)}
+    texts |= {path: survey.read_text(path) for path in workflows.list_files()}
 
     for path, text in texts.items():
         for command, folders in _split_commands(survey, path, _expand_yaml_names(text)):
