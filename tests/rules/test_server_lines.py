@@ -95,6 +95,26 @@ def test_a_clone_without_the_file_that_its_app_reads_is_told_to_set_up(tmp_path,
     assert "API_KEY" not in started.err
 
 
+@pytest.mark.parametrize(("imported", "expected"), [(".env.production", "8080"), (".env.development", "")])
+def test_setup_with_a_profile_copies_only_the_example_of_that_profiles_own_file(tmp_path, imported, expected):
+    alice, bob = User(tmp_path / "alice"), User(tmp_path / "bob")
+    files = {
+        ".gitignore": f"{imported}\n",
+        imported: "API_KEY=live-9Sd4cX15kLm4Wq\nPORT=8080\n",
+        f"{imported}.example": "API_KEY=\nPORT=8080\n",
+        "factorywager.toml": '[project]\nname = "shop"\nservice = "com.example.shop"\n[profiles.production]\n',
+    }
+    write_project(alice, alice.home / "shop", files)
+    alice.fw(f"import {imported}")
+    commit(alice)
+    bob.shell(f"git clone -q {alice.directory} shop")
+    bob.directory = bob.home / "shop"
+
+    bob.fw("setup API_KEY --profile production", stdin="live-2Bq7nT48vXe1Zk")
+    shown = bob.fw("run --profile production -- sh -c", "echo $API_KEY $PORT")
+    assert shown.text.split() == ["live-2Bq7nT48vXe1Zk", *expected.split()]
+
+
 _URL = "DATABASE_URL=postgres://app:${API_KEY}@${DB_HOST}/shop\n"
 
 
