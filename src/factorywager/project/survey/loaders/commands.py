@@ -209,6 +209,14 @@ def _find_supabase_uses(survey: Survey, path: str, text: str) -> Iterator[Loader
             yield LoaderUse("supabase", path, (file,), tool=_SUPABASE)
 
 
+def follow_folders(line: str, folders: list[str]) -> Iterator[tuple[str, list[str]]]:
+    """Yield each command or pipeline in a script's line, with the folders in which it may run."""
+    for command in SEPARATOR.split(line):
+        if change := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
+            folders = [join_paths(folder, [change[1]])[0] for folder in folders]
+        yield command, folders
+
+
 def find_command_uses(survey: Survey, path: str, line: str, folders: list[str]) -> Iterator[LoaderUse]:
     """The loaders that one line of shell starts.
 
@@ -216,11 +224,9 @@ def find_command_uses(survey: Survey, path: str, line: str, folders: list[str]) 
         path: the file that has the line.
         folders: those in which it may run, the most likely first.
     """
-    for command in SEPARATOR.split(line):
-        if cd_match := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
-            folders = [join_paths(folder, [cd_match[1]])[0] for folder in folders]
+    for command, working_folders in follow_folders(line, folders):
         for loader, words, caveat in (*_read_shell_command(command), *_read_command(survey, path, command)):
-            if paths := locate_dotenv_files(survey, folders, words):
+            if paths := locate_dotenv_files(survey, working_folders, words):
                 yield LoaderUse(loader, path, paths, caveat, tool=_identify_tool(path, loader, command))
 
 

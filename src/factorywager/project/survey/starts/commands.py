@@ -12,8 +12,8 @@ from factorywager.formats.compose import is_default_file
 from factorywager.project.survey.files import Survey, join_paths, read_folder
 from factorywager.project.survey.loaders.commands import (
     ENV_FILE_OPTION,
-    SEPARATOR,
     expand_variables,
+    follow_folders,
     is_docker_command,
     is_script,
     locate_dotenv_files,
@@ -102,10 +102,7 @@ def _split_commands(survey: Survey, path: str, text: str) -> Iterator[tuple[str,
         if len(line) >= _MAX_LINE_LENGTH:
             continue
         folders = list(dict.fromkeys([folder, survey.find_project(folder), survey.top]))
-        for command in SEPARATOR.split(line):
-            if changed := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
-                folders = [join_paths(start, [changed[1]])[0] for start in folders]
-            yield command, folders
+        yield from follow_folders(line, folders)
 
 
 def _is_readme(path: str) -> bool:
