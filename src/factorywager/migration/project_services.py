@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 from zlib import crc32
 
 from factorywager.errors import ArgumentValueError
@@ -21,7 +21,7 @@ from factorywager.project.migrated.file_records import FileRecord
 from factorywager.project.migrated.journals import find_migrated_service
 from factorywager.project.ownership.guard import find_ownership
 from factorywager.project.ownership.repository_identity import REMOTE_ADDRESS, read_remote_urls
-from factorywager.project.survey.files import read_text
+from factorywager.project.survey.files import get_table, read_text
 from factorywager.project.survey.packages import read_package
 from factorywager.records.journal import Journal
 from factorywager.system.repositories import find_worktree_root, resolve_git_file
@@ -177,10 +177,5 @@ def _read_pyproject_name(text: str) -> str | None:
         document = tomllib.loads(text)
     except (ValueError, RecursionError):
         return None
-    return _get_string(document, "project", "name") or _get_string(document, "tool", "poetry", "name")
-
-
-def _get_string(document: Any, *path: str) -> str | None:
-    for name in path:
-        document = document.get(name) if isinstance(document, dict) else None
-    return document if isinstance(document, str) else None
+    name = get_table(document, "project").get("name") or get_table(document, "tool", "poetry").get("name")
+    return name if isinstance(name, str) else None

@@ -134,7 +134,7 @@ def test_export_warns_if_git_does_not_ignore_the_output_file(command: CommandLin
 )
 def test_is_passed_by_compose_recognizes_each_form_of_environment(environment: str, is_passed: bool) -> None:
     text = f"services:\n  app:\n    env_file: .env\n    environment:{environment}\n"
-    layout = Mock(read_yaml_files=lambda: {"compose.yaml": text}, imported=[Mock(path=".env", mode=None)])
+    layout = Mock(nearby=Mock(read_yaml_files=lambda: {"compose.yaml": text}), imported=[Mock(path=".env", mode=None)])
     assert is_passed_by_compose(layout, "DEBUG") == is_passed
 
 

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import cached_property
-from itertools import islice
+from itertools import filterfalse, islice
 from typing import Any, Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -165,7 +165,7 @@ class Survey:
     @cached_property
     def dotenv_files(self) -> list[str]:
         """Every dotenv file, sorted, including examples and links."""
-        return sorted(path for path in self.list_files(is_dotenv_name) if not os.path.isdir(path))
+        return sorted(filterfalse(os.path.isdir, self.list_files(is_dotenv_name)))
 
     def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """The start of a file; empty if it is not a readable regular file, or the limit is reached."""
@@ -214,9 +214,16 @@ class Survey:
 
     def has_dotenv(self, pattern: str) -> bool:
         """Whether a dotenv file matches one of `LoaderUse.paths`."""
-        folder = os.path.dirname(pattern)
-        paths = join_paths(folder, filter(is_dotenv_name, self.folders.get(folder, ())))
-        return any(match_path(path, pattern) and not os.path.isdir(path) for path in paths)
+        return bool(self.list_matching([pattern]))
+
+    def list_matching(self, patterns: Iterable[str]) -> list[str]:
+        """Return the dotenv files that match any of `LoaderUse.paths`, sorted."""
+        matching: set[str] = set()
+        for pattern in patterns:
+            folder = os.path.dirname(pattern)
+            paths = join_paths(folder, filter(is_dotenv_name, self.folders.get(folder, ())))
+            matching.update(path for path in paths if match_path(path, pattern))
+        return sorted(filterfalse(os.path.isdir, matching))
 
     def find_first(self, folders: Iterable[str], name: str) -> tuple[str, ...]:
         """A relative path in the first of these folders where it exists, or else in the first folder."""

@@ -126,10 +126,6 @@ class NearbySurvey:
         """Return the paths of the files such as ``.env.example`` in one folder."""
         return list(filter(is_dotenv_example, _select_files(read_folder(folder))))
 
-    def list_dotenv_files(self) -> list[str]:
-        """Return the dotenv files in the repository's first folders, also those of other apps."""
-        return Survey(self._top, NEARBY).dotenv_files
-
     def read_makefiles(self) -> dict[str, str]:
         """Return the text of each of the repository's own makefiles, without comments."""
         paths = Survey(identify_path(self._top), WIDE).list_files(is_makefile)

@@ -58,18 +58,15 @@ class TurboConfig(NamedTuple):
 
     def get(self, *keys: str) -> Any:
         """Return the value that these keys lead to, if there is one."""
-        value: Any = self.document
-        for key in keys:
-            value = value.get(key) if isinstance(value, dict) else None
-        return value
+        return get_table(self.document, *keys[:-1]).get(keys[-1])
 
     def list_strings(self, *keys: str) -> list[str]:
         value = self.get(*keys)
         return [element for element in value if isinstance(element, str)] if isinstance(value, list) else []
 
     def list_tasks(self) -> list[str]:
-        tasks = self.get(self.tasks_key)
-        return [name for name in tasks if isinstance(tasks[name], dict)] if isinstance(tasks, dict) else []
+        tasks = get_table(self.document, self.tasks_key)
+        return [name for name in tasks if isinstance(tasks[name], dict)]
 
     def locate_global(self, key: str, nested_key: str) -> tuple[str, ...]:
         """Return the keys of a global setting, which a future flag moves into the object ``global``."""

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.location import is_within
-from factorywager.project.survey.files import Survey, join_paths, match_path
+from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.packages import PackageManifest
 
 from .code import MODE_FILES, STANDARD_FILES
@@ -31,7 +31,7 @@ _LOCK_FILES: Final = frozenset({"yarn.lock", "package-lock.json", "pnpm-lock.yam
 
 def find_nx_uses(survey: Survey, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
     """Yield a use for the root of each workspace, and for each of its projects."""
-    configs = [os.path.join(folder, _NX_CONFIG) for folder, names in survey.folders.items() if _NX_CONFIG in names]
+    configs = list(survey.list_files(lambda name: name == _NX_CONFIG))
     for evidence in configs or [package.path for package in packages if "nx" in package.dependencies]:
         root = os.path.dirname(evidence)
         root_patterns = join_paths(root, _NX_FILES)
@@ -43,7 +43,7 @@ def find_nx_uses(survey: Survey, packages: Iterable[PackageManifest]) -> Iterato
                 yield _make_project_use(survey, folder, evidence)
 
         first_files = join_paths(root, _NX_ROOT_FILES)
-        task_files = set(_list_files(survey, [*root_patterns, *project_patterns])).difference(first_files)
+        task_files = set(survey.list_matching([*root_patterns, *project_patterns])).difference(first_files)
         overridden = _read_names(survey, first_files) & _read_names(survey, task_files)
         yield LoaderUse("nx", evidence, root_patterns, needed_lines=overridden, tool=NX)
 
@@ -51,7 +51,7 @@ def find_nx_uses(survey: Survey, packages: Iterable[PackageManifest]) -> Iterato
 def _make_project_use(survey: Survey, folder: str, evidence: str) -> LoaderUse:
     """A project's own loader serves Nx too, unless a line has ``\\$``, from which only Nx removes the backslash."""
     patterns = join_paths(folder, _NX_FILES)
-    has_escape = any("\\$" in survey.read_text(path) for path in _list_files(survey, patterns))
+    has_escape = any("\\$" in survey.read_text(path) for path in survey.list_matching(patterns))
     return LoaderUse("dotenv-expand-modes", evidence, patterns, is_guess=not has_escape, tool=NX)
 
 
@@ -68,12 +68,6 @@ def find_parcel_uses(survey: Survey, packages: Iterable[PackageManifest]) -> Ite
             counts = Counter(name for path in paths for name in _read_names(survey, [path]))
             overridden = frozenset(name for name, count in counts.items() if count > 1)
             yield LoaderUse("parcel", package.path, paths, needed_lines=overridden, tool=PARCEL)
-
-
-def _list_files(survey: Survey, patterns: Sequence[str]) -> Iterator[str]:
-    for pattern in patterns:
-        folder = os.path.dirname(pattern)
-        yield from (path for path in join_paths(folder, survey.folders[folder]) if match_path(path, pattern))
 
 
 def _read_names(survey: Survey, paths: Collection[str]) -> frozenset[str]:

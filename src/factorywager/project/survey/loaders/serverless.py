@@ -17,7 +17,7 @@ from factorywager.formats.classification import find_suspicion
 from factorywager.formats.compose import list_values
 from factorywager.formats.structured.yaml_tree import read_documents
 from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines
-from factorywager.project.survey.files import Survey, join_paths, match_path, remove_comments
+from factorywager.project.survey.files import Survey, get_table, join_paths, remove_comments
 from factorywager.project.survey.packages import PackageManifest
 
 from .code import MODE_FILES
@@ -73,9 +73,8 @@ def _find_uses(survey: Survey, service: _Service) -> Iterator[LoaderUse]:
 
 
 def _read_lines(survey: Survey, patterns: Sequence[str]) -> Iterator[DotenvLine]:
-    for path in survey.dotenv_files:
-        if any(match_path(path, pattern) for pattern in patterns):
-            yield from index_lines(survey.read_text(path)).values()
+    for path in survey.list_matching(patterns):
+        yield from index_lines(survey.read_text(path)).values()
 
 
 def _is_secret(line: DotenvLine) -> bool:
@@ -91,7 +90,7 @@ class _Service:
         self._text = remove_comments(text)
         self._document = _parse_document(path, text) if path.endswith(_DATA_FILES) else {}
         self._included: dict[str, Mapping[str, Any]] = {}  # by path
-        self._options = _get_table(self._document, "custom", "dotenv")
+        self._options = get_table(self._document, "custom", "dotenv")
         self.expands = self._options.get("variableExpansion") != "false"
 
     def has_plugin(self, *, is_installed: bool) -> bool:
@@ -128,7 +127,7 @@ class _Service:
             return _reads_variable(" ".join(values), name)
         if _reads_variable(self._look_up(self._document, ["provider", "environment", name]), name):
             return True
-        functions = _get_table(self._look_up(self._document, ["functions"])).values()
+        functions = get_table(self._look_up(self._document, ["functions"])).values()
         values = [self._look_up(function, ["environment", name]) for function in functions]
         return bool(values) and all(_reads_variable(value, name) for value in values)
 
@@ -141,7 +140,7 @@ class _Service:
                 node = self._read_included(link["file"]) if link["file"] else self._document
                 pending = re.findall(r"[^.]+", link["keys"]) + pending
             elif pending:
-                node = _get_table(node).get(pending.pop(0))
+                node = get_table(node).get(pending.pop(0))
             else:
                 return node
         return None
@@ -158,16 +157,9 @@ class _Service:
 
 def _parse_document(path: str, text: str) -> Mapping[str, Any]:
     with suppress(CorruptError, IndexError):  # Serverless reports an invalid or empty file
-        return _get_table(read_documents(text, path)[0])
+        return get_table(read_documents(text, path)[0])
     return {}
 
 
 def _reads_variable(value: object, name: str) -> bool:
     return re.search(rf"\benv[:.] *{re.escape(name)}\b", str(value)) is not None
-
-
-def _get_table(node: object, *keys: str) -> Mapping[str, Any]:
-    """Return the mapping under these keys; an empty one if something else is there."""
-    for key in keys:
-        node = node.get(key) if isinstance(node, dict) else None
-    return node if isinstance(node, dict) else {}

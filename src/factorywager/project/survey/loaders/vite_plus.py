@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from factorywager.project.dotenv.syntax.lines import get_reference_variable, index_lines, make_reference
 from factorywager.project.location import is_within
-from factorywager.project.survey.files import Survey, join_paths, match_path
+from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.packages import PackageManifest
 from factorywager.project.survey.scripts.package_scripts import find_scripts
 from factorywager.project.survey.scripts.programs import find_runtime
@@ -134,9 +134,7 @@ def _may_run(survey: Survey, task: _Task, use: LoaderUse) -> bool:
 
 
 def _list_caveats(survey: Survey, task: _Task, use: LoaderUse) -> Iterator[LoaderUse]:
-    for path in survey.dotenv_files:
-        if not any(match_path(path, pattern) for pattern in use.paths):
-            continue
+    for path in survey.list_matching(use.paths):
         names = index_lines(survey.read_text(path))
         unlisted = frozenset(name for name in names if not task.gets(name))
         if unlisted:

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import make_relative_path
 from factorywager.project.survey.files import TEST_WORD, read_text, remove_comments
-from factorywager.project.survey.packages import read_package
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -110,6 +109,8 @@ def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[
 
 def _chooses_file_by_mode(folder: str) -> bool:
     """Laravel does. Lumen has ``artisan`` too, but loads ``.env`` unless its bootstrap names another file."""
+    from factorywager.project.survey.packages import read_package
+
     if "laravel/lumen-framework" in read_package(folder, "composer.json").dependencies:
         return ".env" in remove_comments(read_text(os.path.join(folder, "bootstrap", "app.php")))
     return os.path.isfile(os.path.join(folder, "artisan"))

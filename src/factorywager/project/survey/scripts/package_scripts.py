@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
-from factorywager.project.survey.packages import read_scripts
 
 PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
 RUNS_IN_PACKAGES: Final = (
@@ -65,7 +64,7 @@ def find_script_call(words: Sequence[str], directory: str) -> ScriptCall | None:
     elif manager == "bun" and typed_name in _BUN_COMMANDS:
         return None
 
-    scripts = read_scripts(directory)
+    scripts = _read_scripts(directory)
     if not name or name not in scripts:
         return None
 
@@ -93,7 +92,7 @@ def find_scripts(argv: Sequence[str], directory: str, *, with_hooks: bool = True
     """
     if not argv or argv[0] not in PACKAGE_MANAGERS:
         return []
-    scripts = read_scripts(directory)
+    scripts = _read_scripts(directory)
     pending = list(argv[1:])
     if with_hooks:
         pending += [hook + word for word in argv for hook in ("pre", "post")]
@@ -104,3 +103,9 @@ def find_scripts(argv: Sequence[str], directory: str, *, with_hooks: bool = True
             commands.append(script)
             pending += re.findall(r"(?:npm run|npm:|pnpm run|pnpm|yarn run|yarn|bun run) ?([\w:.-]+)", script)
     return commands
+
+
+def _read_scripts(directory: str) -> dict[str, str]:
+    from factorywager.project.survey.packages import read_scripts  # most commands are no package manager's
+
+    return read_scripts(directory)

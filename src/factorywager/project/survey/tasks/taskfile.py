@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from factorywager.errors import CorruptError
 from factorywager.model.paths import identify_path
-from factorywager.project.survey.files import read_text, remove_comments
+from factorywager.project.survey.files import get_table, read_text, remove_comments
 from factorywager.system.repositories import list_search_path
 
 from .task import ALL_TASKS, Task
@@ -60,7 +60,7 @@ def _read_with_includes(path: str, namespaces: Sequence[str] = ("",), parents: S
     real_path = identify_path(path)
     taskfile = {} if real_path in parents else _parse_taskfile(path, read_text(path))
     tasks = list(_list_own_tasks(path, taskfile, namespaces))
-    for name, include in _get_mapping(taskfile, "includes").items():
+    for name, include in get_table(taskfile, "includes").items():
         options = include if isinstance(include, dict) else {"taskfile": include}
         included = locate_taskfile(os.path.join(os.path.dirname(path), str(options.get("taskfile"))))
         inner = [f"{namespaces[0]}{alias}:" for alias in (name, *_get_list(options, "aliases"))]
@@ -93,7 +93,7 @@ def _list_own_tasks(path: str, taskfile: Mapping[str, Any], namespaces: Sequence
     files = [os.path.normpath(os.path.join(os.path.dirname(path), str(name))) for name in _get_list(taskfile, "dotenv")]
     yield Task(path, [ALL_TASKS], variables=shared, assigned=shared, exported_files=files)
 
-    for name, definition in _get_mapping(taskfile, "tasks").items():
+    for name, definition in get_table(taskfile, "tasks").items():
         # `build: go build` and `build: [go build]` are short for `cmds`.
         task = definition if isinstance(definition, dict) else {"cmds": definition}
         names = [f"{namespace}{alias}" for namespace in namespaces for alias in (name, *_get_list(task, "aliases"))]
@@ -130,9 +130,9 @@ def _format_step(step: Any, namespace: str) -> str:
 
 def _list_variables(taskfile: Mapping[str, Any], definition: Mapping[str, Any]) -> list[str]:
     """The variables to which the ``env`` of a task, or of the whole file, gives a value of its own."""
-    template_values = {**_get_mapping(taskfile, "vars"), **_get_mapping(definition, "vars")}
+    template_values = {**get_table(taskfile, "vars"), **get_table(definition, "vars")}
     names = []
-    for name, value in _get_mapping(definition, "env").items():
+    for name, value in get_table(definition, "env").items():
         # `NAME: '{{.NAME}}'` takes the value under `vars`, if there is one.
         values = (value, template_values.get(name, value))
         templates = [_resolve_alias(str(value), template_values) for value in values]
@@ -153,13 +153,8 @@ def _resolve_alias(template: str, values: Mapping[str, Any]) -> str:
 
 def _list_computed(definition: Mapping[str, Any]) -> list[str]:
     """The variables in an ``env`` whose value comes from a template or a shell."""
-    values = _get_mapping(definition, "env")
+    values = get_table(definition, "env")
     return [name for name, value in values.items() if isinstance(value, dict) or "{{" in str(value)]
-
-
-def _get_mapping(definition: Mapping[str, Any], key: str) -> Mapping[str, Any]:
-    value = definition.get(key)
-    return value if isinstance(value, dict) else {}
 
 
 def _get_list(definition: Mapping[str, Any], key: str) -> Sequence[Any]:
