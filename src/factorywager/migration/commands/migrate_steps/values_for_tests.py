@@ -58,16 +58,18 @@ def _list_setters(layout: DotenvLayout, variable: str) -> list[str]:
     return [*paths, *(path for path in defaults if is_test_path(path, folder))]
 
 
-def check_test_values(session: Session, options: Options, found: Sequence[ValueForTests]) -> None:
+def check_test_values(session: Session, options: Options, test_values: Sequence[ValueForTests]) -> None:
     """Warn that `fw run` would override these values.
 
     Raises:
         ArgumentValueError: the command is to set up a project that way.
     """
-    if not found:
+    if not test_values:
         return
-    file, _, setter = found[0]
-    names = ", ".join(dict.fromkeys(value.variable for value in found if (value.file, value.setter) == (file, setter)))
+    file, _, setter = test_values[0]
+    names = ", ".join(
+        dict.fromkeys(value.variable for value in test_values if (value.file, value.setter) == (file, setter))
+    )
     problem = f"under `fw run`, tests would get {names} from {file} instead of {format_path(setter)}"
     hint = f"use `{get_hint_builder(session).format_store_command('import', file)}`, which keeps them apart"
     if options.declare:
