@@ -43,6 +43,9 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool) -> list[
             errors[folder] = []
             try:
                 with closing(root.open_directory(folder, profile=None)) as app:
+                    # The root's files include those of every app, so they are read only once.
+                    for layout, above in zip(app.dotenv.layouts, root.dotenv.layouts, strict=False):
+                        layout.reuse_files(above)
                     _check_app(session, app, warnings, offline=offline)
             except FactoryWagerError as error:
                 errors[folder].append(error)
