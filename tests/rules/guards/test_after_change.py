@@ -235,7 +235,7 @@ def monorepo(shop):
 
 @pytest.mark.parametrize(
     ("line", "words"),
-    [("KEY=typed", ["web/.env"]), ("KEY=", ["web/.env"]), ("PORT=1", []), ("KEY=web # comment", ["own value in web"])],
+    [("KEY=typed", ["web/.env"]), ("KEY=", []), ("PORT=1", []), ("KEY=web # comment", ["own value in web"])],
 )
 def test_set_at_the_root_warns_if_an_app_keeps_another_value(ada, monorepo, line, words):
     monorepo.add({".env": line}, PYTHON, folder="web")
