@@ -39,7 +39,7 @@ def predict_stay_reasons(
         context = ImportContext(
             operations.locked(),
             ImportSelection(),
-            survey.top,
+            survey,
             survey.list_loadable_files(),
             provider=None,
             profile=None,

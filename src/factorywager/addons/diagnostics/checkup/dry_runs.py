@@ -92,7 +92,7 @@ class FixPlanner:
             context = ImportContext(
                 operations=operations,
                 selection=ImportSelection(),
-                top=survey.top,
+                survey=survey,
                 dotenv_files=survey.list_loadable_files(),
                 provider=None,
                 profile=None,
