@@ -48,8 +48,8 @@ def find_unlisted_manifests(
         _searches[root] = last
         return known
 
-    found = _search(root, missing, expected={*neighbors, *known}, is_thorough=is_thorough)
-    folders = sorted(filter(has_manifest, found.difference(listed, [root])))
+    candidates = _search(root, missing, expected={*neighbors, *known}, is_thorough=is_thorough)
+    folders = sorted(filter(has_manifest, candidates.difference(listed, [root])))
     _searches[root] = {"state": state, "folders": folders}
     _write_cache(root, _searches[root])
     return folders

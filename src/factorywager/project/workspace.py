@@ -10,11 +10,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from factorywager.errors import ConflictError, FactoryWagerError
-from factorywager.model import __version__
+from factorywager.errors import ConflictError
 from factorywager.model.paths import format_path, identify_path, make_relative_path
 
 from .app_search import find_unlisted_manifests, list_sparse_folders
@@ -45,7 +43,7 @@ def find_apps(project: Project, *, is_thorough: bool = False) -> list[str]:
     candidates = find_unlisted_manifests(project.root, listed, missing, is_thorough=is_thorough)
     unlisted = [folder for folder in candidates if _is_app(project, folder, missing)]
 
-    absent = {folder for folder in missing if not _is_on_other_branch(folder, unlisted)}
+    absent = {folder for folder in missing if not _is_on_other_branch(project, folder, unlisted)}
     return [folder for folder in (*listed, *unlisted) if folder not in absent]
 
 
@@ -86,7 +84,7 @@ def find_original(app: Project) -> str | None:
     """Return the folder of the app of which this one is a copy, if it is one; see `find_copies`."""
     if not _may_be_copy(app):
         return None
-    others = filter(None, map(_load, filter(has_manifest, find_apps(app))))
+    others = filter(None, map(app.load_folder, filter(has_manifest, find_apps(app))))
     return find_copies([*others, app]).get(app.directory)
 
 
@@ -109,7 +107,7 @@ def _may_be_copy(app: Project) -> bool:
         return False
     if app.directory in map(identify_path, listed):
         return False
-    parent = _load(os.path.dirname(app.directory))
+    parent = app.load_folder(os.path.dirname(app.directory))
     return parent is not None and app.manifest.service not in parent.manifest.document["services"]
 
 
@@ -122,7 +120,7 @@ def _is_app(project: Project, folder: str, missing: Collection[str]) -> bool:
     if _is_sample(project, folder, missing):
         return False
 
-    app = _load(folder)
+    app = project.load_folder(folder)
     # A broken manifest may be a template, and must not stop the others. A renamed app's has to be reported.
     if app is None:
         return bool(missing)
@@ -143,22 +141,14 @@ def _is_sample(project: Project, folder: str, missing: Collection[str]) -> bool:
     return not _SAMPLE_FOLDERS.isdisjoint(make_relative_path(folder, project.root).split(os.sep))
 
 
-def _is_on_other_branch(folder: str, unlisted: Sequence[str]) -> bool:
+def _is_on_other_branch(project: Project, folder: str, unlisted: Sequence[str]) -> bool:
     """Whether a listed folder without a manifest is an imported app whose manifest only another branch has."""
     if not os.path.isdir(folder):
         return False
-    app = _load(folder)
+    app = project.load_folder(folder)
     if app is None or app.directory != identify_path(folder):
         return False
 
     # After a pulled rename, the ignored dotenv file stays in the old folder.
-    others = filter(None, map(_load, unlisted))
+    others = filter(None, map(project.load_folder, unlisted))
     return all(other.manifest.service != app.manifest.service for other in others)
-
-
-def _load(folder: str) -> Project | None:
-    from .project import load_project
-
-    with suppress(FactoryWagerError):
-        return load_project(folder, (), os.environ, __version__)
-    return None
