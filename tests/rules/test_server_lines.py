@@ -100,8 +100,8 @@ def test_setup_with_a_profile_copies_only_the_example_of_that_profiles_own_file(
     alice, bob = User(tmp_path / "alice"), User(tmp_path / "bob")
     files = {
         ".gitignore": f"{imported}\n",
-        imported: "API_KEY=live-9Sd4cX15kLm4Wq\nPORT=8080\n",
-        f"{imported}.example": "API_KEY=\nPORT=8080\n",
+        imported: "API_KEY=live-9Sd4cX15kLm4Wq\nDB_PASSWORD=live-4Hw8kD62mZs9Qa\nPORT=8080\n",
+        f"{imported}.example": "API_KEY=\nDB_PASSWORD=\nPORT=8080\n",
         "factorywager.toml": '[project]\nname = "shop"\nservice = "com.example.shop"\n[profiles.production]\n',
     }
     write_project(alice, alice.home / "shop", files)
@@ -111,6 +111,8 @@ def test_setup_with_a_profile_copies_only_the_example_of_that_profiles_own_file(
     bob.directory = bob.home / "shop"
 
     bob.fw("setup API_KEY --profile production", stdin="live-2Bq7nT48vXe1Zk")
+    bob.fw("setup DB_PASSWORD --profile production", stdin="live-6Jc3rY95tNb2Lp")
+    assert not any("DB_PASSWORD=\n" in path.read_text() for path in bob.directory.glob(".env.production"))
     shown = bob.fw("run --profile production -- sh -c", "echo $API_KEY $PORT")
     assert shown.text.split() == ["live-2Bq7nT48vXe1Zk", *expected.split()]
 
