@@ -14,6 +14,7 @@ from factorywager.project.dotenv.settings import expand_settings, is_restricted
 from factorywager.project.dotenv.values import list_used_variables, read_caller_value, unquote_template
 
 from .delivery import DotenvDelivery
+from .folders import FolderDelivery
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.resolver import Resolver
     from factorywager.project.start_hooks.omissions import HookOmissions
+
+    from .routing import VariableRouter
 
 
 class StartHookDelivery(DotenvDelivery):
@@ -36,20 +39,20 @@ class StartHookDelivery(DotenvDelivery):
 
         super().__init__(resolver, request._replace(mention=mention))
         self._reader.omissions = omissions
-        self._replacements: dict[str, set[str]] = {}
+
+    def _open_folders(self) -> FolderDelivery:
+        self._hook_folders = _StartHookFolders(self._resolver, self._request, self.router)
+        self.loader_secrets = self._hook_folders.loader_secrets
+        return self._hook_folders
 
     def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
         yield from super().compute_variables(values)
-        for name, candidates in self._replacements.items():
+        for name, candidates in self._hook_folders.replacements.items():
             if len(candidates) == 1:
                 self.variables[name] = candidates.pop()
             else:
                 self._request.warn(state_fact(name, "different in different apps; start the app in its own folder"))
         self.unset = [name for name in self.unset if name not in self.variables]
-
-    def _report_team_lines(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
-        if layout.is_set_up:  # and not after `fw import --undo`
-            yield from super()._report_team_lines(resolver, layout)
 
     def _choose_settings(
         self, candidates: Mapping[str, DotenvLayout], secrets: Mapping[str, str], kept: Mapping[str, str]
@@ -65,6 +68,19 @@ class StartHookDelivery(DotenvDelivery):
             # A setting that an outer `fw` has set would otherwise be removed.
             candidates = {name: layout for name, layout in candidates.items() if name not in left or name in os.environ}
         return super()._choose_settings(candidates, secrets, kept)
+
+
+class _StartHookFolders(FolderDelivery):
+    """Collects the values that replace each stale variable, and the variables that a loader may give a secret."""
+
+    def __init__(self, resolver: Resolver, request: DeliveryRequest, router: VariableRouter) -> None:
+        super().__init__(resolver, request, router)
+        self.replacements: dict[str, set[str]] = {}
+        self.loader_secrets: set[str] = set()
+
+    def report_team_lines(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
+        if layout.is_set_up:  # and not after `fw import --undo`
+            yield from super().report_team_lines(resolver, layout)
 
     def _replace_stale(self, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]) -> None:
         environment = self._request.environment
@@ -82,7 +98,7 @@ class StartHookDelivery(DotenvDelivery):
         secrets = {**values, **referenced}
         fresh_values = expand_settings(built, own, secrets) | secrets
         for name in stale & fresh_values.keys():
-            self._replacements.setdefault(name, set()).add(fresh_values[name])
+            self.replacements.setdefault(name, set()).add(fresh_values[name])
 
         # An installer keeps what the caller has set, unless a loader may put the secret in its place.
         is_overridden = any(loader.overrides for loader in layout.loaders)
@@ -98,7 +114,7 @@ class StartHookDelivery(DotenvDelivery):
             if line is None or line.form != "reference":
                 continue
             if text == f"${{{line.text}}}" or (not text and file.mode is not None and self._was_read(layout, file)):
-                return self._references.values.get(line.text)
+                return self.references.values.get(line.text)
         return None
 
     def _was_read(self, layout: DotenvLayout, file: DotenvFile) -> bool:

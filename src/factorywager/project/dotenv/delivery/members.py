@@ -1,0 +1,175 @@
+"""Deliver the secrets of a monorepo's members to a command at its root. `delivery` defines the terms."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from factorywager.errors import FactoryWagerError, join_hint
+from factorywager.model.paths import format_path
+from factorywager.project.dotenv.inherited import find_app_layout
+from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.syntax.loaders import LOADERS
+from factorywager.project.manifest.compiled import DotenvTable
+
+from .folders import FolderDelivery, is_reference_enough
+from .member_variables import MemberVariables
+
+if TYPE_CHECKING:
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.resolver import Resolver
+
+    from .arrivals import Arrivals, Undelivered
+
+
+class MemberDelivery:
+    """Reads each member's values, and has ``folders`` deliver its files.
+
+    Attributes:
+        services: see `DotenvDelivery`.
+        undelivered, conflicts: what the members lack; see `Arrivals` and `MemberVariables`.
+        stored_names: the members' variables that have a stored value.
+        preloaded_apps: how many apps get values from Node's preload.
+    """
+
+    def __init__(self, resolver: Resolver, request: DeliveryRequest, folders: FolderDelivery) -> None:
+        self._resolver = resolver
+        self._request = request
+        self._folders = folders
+        self.services: dict[str, str] = {}
+        self.undelivered: list[Undelivered] = []
+        self.conflicts: Sequence[str] = ()
+        self.stored_names: list[str] = []
+        self.preloaded_apps = 0
+
+    def deliver(self, values: Mapping[str, str], plain: dict[str, str]) -> Flow[None]:
+        """Deliver the secrets of the members, whose apps the program may start.
+
+        Each reference has a variable of its own, so the references of two members never collide. Their plain
+        variables can, and `MemberVariables` decides which of those are set.
+
+        Args:
+            plain: the project's plain variables. This method adds those of the members, and may remove some.
+        """
+        request = self._request
+        # The user's own choices hold for every member. Only the other plain variables may yield to a member's value.
+        chosen = {name for name in plain if name in request.requested or request.is_set_by_caller(self._resolver, name)}
+        shared_values = {name: value for name, value in plain.items() if name not in chosen}
+        root_values = {name: value for name, value in values.items() if name not in chosen}
+        member_variables = MemberVariables(self._resolver, request, self._folders.router, root_values, shared_values)
+
+        for member in self._resolver.open_members():
+            with closing(member):
+                layout = find_app_layout(member) or _make_empty_layout(member)
+                member_variables.record_files(member, layout)
+                member_variables.record_test_files(member, layout)
+                if request.is_hook and not request.is_trial and not member.is_allowed():
+                    continue
+                if layout in member.dotenv.layouts:
+                    stored_values = yield from self._read_member(member)
+                    member_plain = yield from self._deliver_member(member, stored_values)
+                else:
+                    stored_values = member_plain = yield from self._read_unimported_member(member)
+                member_variables.record_values(member, layout, stored_values, member_plain)
+
+        self.services |= member_variables.merge_into(plain)
+        self._preload_apps(member_variables.find_arrivals(plain), plain)
+        self.conflicts = member_variables.conflicts
+
+    def _preload_apps(self, arrivals: Arrivals, plain: Mapping[str, str]) -> None:
+        """Set the variables from which Node's preload takes each app's values."""
+        self.undelivered = arrivals.undelivered
+        if not arrivals.preloaded:
+            return
+        from factorywager.project.dotenv.app_environments import encode_apps
+
+        shared = {name: plain[name] for values in arrivals.preloaded.values() for name in values if name in plain}
+        variables = encode_apps(self._resolver.project.directory, shared, arrivals.preloaded)
+        self._folders.variables.update(variables)
+        for variable, folder in zip([*variables][1:], arrivals.preloaded, strict=True):
+            self.services[variable] = arrivals.services.get(folder, self._resolver.manifest.service)
+        self._folders.references.loaders_to_preload.add(LOADERS["dotenv"])
+        self.preloaded_apps = len(arrivals.preloaded)
+
+    def _read_unimported_member(self, member: Resolver) -> Flow[dict[str, str]]:
+        """Return the values of a member without dotenv files. Its problems must not stop the other apps."""
+        request = self._request
+        names = []
+        for name in member.list_own_variables(self._resolver.manifest):
+            declaration = member.manifest.declarations[name]
+            is_variable = declaration.file is None and declaration.allows_delivery(request.level)
+            if is_variable and request.may_deliver(name):
+                names.append(name)
+        self._folders.reader.declared.update(names)
+        self._resolver.dotenv.watched += member.project.existing_paths
+
+        try:
+            values = yield from self._folders.reader.resolve_values(member, names)
+        except FactoryWagerError as error:
+            request.warn(f"{format_path(member.project.directory)}: {join_hint(error)}")
+            return {}
+        self._folders.reader.secrets.extend(values.items())
+        return values
+
+    def _read_member(self, member: Resolver) -> Flow[dict[str, str]]:
+        """Return the stored values of one member's own variables, as far as the program may get them."""
+        request = self._request
+        # A member's layouts go from the repository's root down, so the last one is that of its own folder.
+        layout = member.dotenv.layouts[-1]
+        self._resolver.dotenv.watched += [*member.project.existing_paths, *layout.watched]
+        self._folders.reader.declared.update(layout.table.variables)
+
+        names = []
+        for name in layout.table.variables:
+            if not request.may_deliver(name):
+                continue
+            if not member.manifest.declarations[name].allows_delivery(request.level):
+                continue
+            # A selected profile may have an entry that wins over the line, and only a lookup can tell.
+            if member.manifest.has_selected_profile or not _is_overridden_by_line(member, name):
+                names.append(name)
+
+        values = yield from self._folders.reader.resolve_values(member, names)
+        self._folders.reader.secrets.extend(values.items())
+        self.stored_names += values
+        return values
+
+    def _deliver_member(self, member: Resolver, values: Mapping[str, str]) -> Flow[dict[str, str]]:
+        """Set the variables of one member's references, and return the plain variables that the member needs."""
+        layout = member.dotenv.layouts[-1]
+        yield from self._folders.turn_comments_into_references(member, values)
+        yield from self._folders.report_team_lines(member, layout)
+        if not all(self._request.is_set_by_caller(member, name) for name in values):
+            self._folders.router.warn_if_files_missing(layout)
+
+        plain: dict[str, str] = {}
+        for name, value in values.items():
+            if self._request.is_set_by_caller(member, name):
+                continue
+            if name in self._request.requested:
+                plain[name] = value
+                continue
+            if is_reference_enough(layout, layout.find_base_line(name)):
+                continue
+            if self._folders.router.can_set_directly(layout, name, value, is_stored=True):
+                plain[name] = value
+
+        yield from self._folders.deliver(member, layout, values, plain)
+        if member.manifest.has_selected_profile:
+            self._folders.report_undelivered(layout, values, is_member=True)
+        return plain
+
+
+def _make_empty_layout(member: Resolver) -> DotenvLayout:
+    return DotenvLayout(DotenvTable(member.project.directory), member.project.root)
+
+
+def _is_overridden_by_line(resolver: Resolver, name: str) -> bool:
+    """Return whether a variable's line has a value that is not empty and wins over the stored one."""
+    file = resolver.dotenv.find_overriding_file(name)
+    if file is None:
+        return False
+    written_value = file.lines[name].unquoted
+    return written_value != ""
