@@ -219,3 +219,11 @@ def test_renaming_the_root_s_secret_renames_the_apps_references(tmp_path):
     text = (user.directory / "apps/web/.env").read_text()
     assert "SENTRY_TOKEN" not in text
     assert "ERRORS_TOKEN=${FW_" in text
+
+
+def test_check_reads_no_further_app_once_the_store_is_unavailable(tmp_path):
+    user = _import(tmp_path)
+    manifest = user.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().partition("[secrets")[0])
+    done = user.fw("check --store secret-service", status=10)
+    assert "apps/web" not in done.err

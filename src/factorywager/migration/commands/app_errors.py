@@ -4,8 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from factorywager.errors import FactoryWagerError, again, join_hint
+from factorywager.errors import (
+    AuthenticationError,
+    CanceledError,
+    DeadlineError,
+    FactoryWagerError,
+    InteractionRequiredError,
+    LockedError,
+    UnavailableError,
+    again,
+    join_hint,
+)
 from factorywager.model.plurals import format_count
+
+
+def is_about_store(error: FactoryWagerError | None) -> bool:
+    """Whether every further app would ask the user or wait again, only to fail in the same way."""
+    kinds = (AuthenticationError, CanceledError, DeadlineError, InteractionRequiredError, LockedError, UnavailableError)
+    return isinstance(error, kinds)
 
 
 def name_app(error: FactoryWagerError, folder: str) -> FactoryWagerError:

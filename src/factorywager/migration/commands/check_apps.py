@@ -16,6 +16,8 @@ from factorywager.project.hints import format_project_command
 from factorywager.project.outcome import wipe_outcomes
 from factorywager.project.workspace import find_copy_error
 
+from .app_errors import is_about_store
+
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.project.resolver import Resolver
@@ -28,11 +30,12 @@ class CheckedApp(NamedTuple):
     errors: list[FactoryWagerError]
 
 
-def check_apps(session: Session, warnings: list[str], *, offline: bool) -> list[CheckedApp]:
+def check_apps(session: Session, warnings: list[str], *, offline: bool, has_failed: bool) -> list[CheckedApp]:
     """Return the result for each app below the current folder.
 
     Args:
         warnings: receives those that `fw run` would show.
+        has_failed: whether the root's own check has found a problem.
     """
     root = current.resolver(session)
     folders = root.project.list_member_folders()
@@ -49,10 +52,16 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool) -> list[
                     _check_app(session, app, warnings, offline=offline)
             except FactoryWagerError as error:
                 errors[folder].append(error)
+                if is_about_store(error):
+                    offline = True
 
         if not offline:
             progress(Progress("checking the start from the root", len(folders), len(folders)))
-            _check_start_from_root(session, errors, warnings)
+            try:
+                _check_start_from_root(session, errors, warnings)
+            except FactoryWagerError:
+                if not (has_failed or any(errors.values())):  # otherwise, the report has its cause
+                    raise
     return [CheckedApp(format_path(folder), found) for folder, found in errors.items()]
 
 
@@ -78,15 +87,8 @@ def _check_app(session: Session, app: Resolver, warnings: list[str], *, offline:
 def _check_start_from_root(session: Session, errors: dict[str, list[FactoryWagerError]], warnings: list[str]) -> None:
     """Add an error for each app that lacks a value if one command at the root starts them all."""
     root = current.resolver(session)
-    try:
-        undelivered = session.run(try_workspace(root, warnings))
-    except FactoryWagerError:
-        if any(errors.values()):  # an app's own check has the same error
-            return
-        raise
-
     names: dict[tuple[str, str], list[str]] = {}
-    for folder, name, command in undelivered:
+    for folder, name, command in session.run(try_workspace(root, warnings)):
         names.setdefault((folder, command), []).append(name)
     commands = {"setup": format_project_command(root, "setup"), "import": "fw import"}
     for (folder, command), lacking in names.items():
