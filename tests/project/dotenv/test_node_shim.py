@@ -12,7 +12,7 @@ import pytest
 
 from factorywager.project.dotenv import node_shim
 from factorywager.project.dotenv.node_shim import SHIMS, add_shim
-from factorywager.project.dotenv.preload import HIDING_VARIABLE, PRELOAD, build_node_options
+from factorywager.project.dotenv.preload import HIDING_VARIABLES, PRELOAD, build_node_options
 from harness.command_line import CommandLine
 from harness.parts import node_home
 
@@ -109,7 +109,7 @@ def test_a_link_to_the_shim_still_starts_node(tmp_path: Path) -> None:
     ],
 )
 def test_node_obeys_the_options_line_of_its_env_file(start: str, tmp_path: Path) -> None:
-    output = _run_script(tmp_path, start, line="NODE_OPTIONS=--title=shop\n", **{HIDING_VARIABLE: "1"})
+    output = _run_script(tmp_path, start, line="NODE_OPTIONS=--title=shop\n", **{HIDING_VARIABLES[0]: "1"})
     assert output == f"{_SECRET}shop\n"
 
 

@@ -34,7 +34,7 @@ QUICK = (
     *("php:laravel/framework", "php:symfony/dotenv", "ruby:dotenv", "ruby:foreman"),
     *("go:github.com/joho/godotenv", "go:github.com/spf13/viper", "rust:dotenv", "task", "direnv"),
 )
-_WITHOUT_SECRETS = ("node:react-native-config",)  # it gets no moved secret, as the import says
+_WITHOUT_SECRETS = ("node:react-native-config", "vite-plus-task")  # they get no moved secret, as the import says
 _REJECTING_OPTIONS = ("node:expo",)  # it does not start if .env has NODE_OPTIONS
 _DEPLOYING = ("serverless",)
 

@@ -8,7 +8,7 @@ import pytest
 
 from factorywager.errors import ConflictError
 from factorywager.project.dotenv.checks import option_lines
-from factorywager.project.dotenv.preload import CHOSEN_VARIABLE, HIDING_VARIABLE
+from factorywager.project.dotenv.preload import CHOSEN_VARIABLE, HIDING_VARIABLES
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -35,7 +35,7 @@ _NX_FILES = {
 def test_the_preload_hides_only_if_a_file_has_node_options(shop: Checkout, files: dict, is_hidden: bool) -> None:
     shop.add(files, NODE)
     delivered = shop.deliver("node app.js")
-    assert (HIDING_VARIABLE in delivered.variables) == is_hidden
+    assert (delivered.variables.keys() >= {*HIDING_VARIABLES}) == is_hidden
     assert "8192" not in delivered.variables["NODE_OPTIONS"]
     delivered.assert_messages()
 
