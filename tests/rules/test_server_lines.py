@@ -117,6 +117,22 @@ def test_setup_with_a_profile_copies_only_the_example_of_that_profiles_own_file(
     assert shown.text.split() == ["live-2Bq7nT48vXe1Zk", *expected.split()]
 
 
+def test_serverless_does_not_deploy_functions_without_a_secret(tmp_path):
+    files = {name: text for name, text in _FILES.items() if name.startswith(".")}
+    server = _clone_on_server(tmp_path, {**files, "serverless.yml": "plugins: [serverless-dotenv-plugin]\n"})
+    program = server.directory / "serverless"  # the real one needs an account
+    program.write_text("#!/bin/sh\n")
+    program.chmod(0o755)
+
+    refused = server.fw("run --profile production -- ./serverless deploy", status=12).err
+    assert "the functions would not get API_KEY" in refused
+    assert "fw setup --profile production" in refused
+    server.fw("run --profile production -- ./serverless logs")
+
+    server.fw("setup --profile production")
+    assert "API_KEY" not in server.fw("run --profile production -- ./serverless deploy").err
+
+
 _URL = "DATABASE_URL=postgres://app:${API_KEY}@${DB_HOST}/shop\n"
 
 

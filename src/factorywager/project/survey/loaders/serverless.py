@@ -17,7 +17,7 @@ from factorywager.formats.classification import find_suspicion
 from factorywager.formats.compose import list_values
 from factorywager.formats.structured.yaml_tree import read_documents
 from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines
-from factorywager.project.survey.files import Survey, get_table, join_paths, remove_comments
+from factorywager.project.survey.files import NEARBY, Survey, get_table, join_paths, remove_comments
 from factorywager.project.survey.packages import PackageManifest
 
 from .code import MODE_FILES
@@ -51,6 +51,16 @@ def find_serverless_uses(survey: Survey, packages: Iterable[PackageManifest]) ->
             service = _Service(survey, path, survey.read_text(path))
             if service.has_plugin(is_installed=bool(dependents)):
                 yield from _find_uses(survey, service)
+
+
+def select_needing_line(folder: str, names: Sequence[str]) -> list[str]:
+    """Return the variables that the functions of this folder's service get only from a dotenv file."""
+    survey = Survey(folder, NEARBY)
+    for path in join_paths(folder, sorted(_CONFIG_FILES.intersection(survey.folders[folder]))):
+        service = _Service(survey, path, survey.read_text(path))
+        if service.has_plugin(is_installed=False):
+            return list(filter(service.needs_line, names))
+    return []
 
 
 def _find_uses(survey: Survey, service: _Service) -> Iterator[LoaderUse]:
