@@ -10,7 +10,7 @@ import pytest
 
 from addons.rotation.offboarding import answer
 from harness.colleagues import Colleague
-from harness.workspace_team import enter, import_workspace, invite_bob
+from harness.workspace_team import add_apps, enter, import_workspace, invite_bob
 
 pytestmark = [pytest.mark.long, pytest.mark.smoke, pytest.mark.external]
 
@@ -92,3 +92,23 @@ def test_status_covers_an_app_without_a_dotenv_file(alice: Colleague) -> None:
     manifest = '[project]\nname = "cli"\nservice = "local.shop.cli"\n[secrets.CLI_TOKEN]\n'
     (alice.directory / "apps/cli/factorywager.toml").write_text(manifest)
     assert alice.fw("status --json").json()["missing"] == ["CLI_TOKEN (apps/cli)"]
+
+
+@pytest.mark.parametrize("file", [".env", ".env.local"])
+def test_the_import_of_a_new_app_says_that_the_team_lacks_its_secrets(tmp_path: Path, file: str) -> None:
+    alice = import_workspace(Colleague(tmp_path, "alice"), {"apps/api/.env": f"API_TOKEN={NEW}\n"})
+    alice.fw("team init alice")
+    alice.fw("team push API_TOKEN")
+    messages = add_apps(alice, {f"apps/jobs/{file}": "QUEUE_TOKEN=jobs5Gh2Jk8Lm1Nb6V\n"})
+    assert "QUEUE_TOKEN, which your teammates and CI lack; share it with `fw team push`" in messages
+    assert ("apps/jobs", "queue-token", "not shared") in list_rows(alice)
+
+
+def test_a_new_apps_secrets_are_not_personal_at_a_terminal(alice: Colleague) -> None:
+    share_all_but_web(alice)
+    folder = alice.directory / "apps/jobs"
+    folder.mkdir()
+    (folder / "package.json").write_text('{"dependencies": {"dotenv": "17"}}')
+    (folder / ".env").write_text(f"QUEUE_TOKEN={NEW}\n")
+    answer(alice, "import apps/jobs/.env", ("Move", "y"))
+    assert ("apps/jobs", "queue-token", "not shared") in list_rows(alice)

@@ -84,7 +84,7 @@ def group_by_service(refs: Iterable[Ref]) -> dict[str, list[str]]:
 
 def read_stored(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret]]:
     """Return the values of those entries that exist."""
-    stored = {}
+    stored: dict[Ref, Secret] = {}
     for service, names in group_by_service(refs).items():
         values = yield from operations.get_many(service, names)
         stored |= {Ref(service, name): value for name, value in values.items()}

@@ -74,7 +74,7 @@ def _find_account(text: str) -> _Account | None:
     logins = find_logins(text)
     if len(logins) != 1 or not logins[0].hosts:
         return None
-    (found,) = logins
-    engine = next((name for name, pattern in ENGINES.items() if re.search(pattern, found.engine)), found.engine)
-    hosts = (normalize_host(host).removesuffix(_DEFAULT_PORTS.get(engine, "")) for host in found.hosts)
-    return _Account(found.login, engine, frozenset(hosts))
+    (access,) = logins
+    engine = next((name for name, pattern in ENGINES.items() if re.search(pattern, access.engine)), access.engine)
+    hosts = (normalize_host(host).removesuffix(_DEFAULT_PORTS.get(engine, "")) for host in access.hosts)
+    return _Account(access.login, engine, frozenset(hosts))

@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from factorywager.model import Ref
     from factorywager.operations import Operations
     from factorywager.project.inventory import Inventory, ValueLocation
-    from factorywager.project.resolver import Resolver
 
 ShareState: TypeAlias = Literal["shared", "changed", "not shared", "personal", "outdated"]
 
@@ -58,13 +57,17 @@ class ShareStates:
         deleted = TeamFileIndex("").list_deleted()
         states: dict[Ref, ShareState] = {}
         for resolver, (copies, places) in self._groups.items():
-            states |= yield from _judge_absent(resolver, copies, places, deleted)
+            absent = _judge_absent(copies, places, deleted)
+            states |= absent
+            if unshared := [ref for ref, state in absent.items() if state == "not shared"]:
+                withheld = yield from find_withheld(resolver.manifest, copies.own, unshared, to_team=True)
+                states |= {ref: "personal" for ref, why in withheld.items() if why.kind != "inherited"}
         return states
 
 
 def _judge_absent(
-    resolver: Resolver, copies: TeamCopies, places: Sequence[ValueLocation], deleted: Collection[Ref]
-) -> Flow[dict[Ref, ShareState]]:
+    copies: TeamCopies, places: Sequence[ValueLocation], deleted: Collection[Ref]
+) -> dict[Ref, ShareState]:
     # Without an entry, a place is one that could not be read, as by somebody outside a restricted profile.
     unknown = {place.variable for place in places if place.error is not None}
     shared = {(place.variable, place.ref.service) for place in places if place.ref and _is_in(place, STORE)}
@@ -80,9 +83,6 @@ def _judge_absent(
         else:
             states[ref] = "outdated" if pair.team in deleted else "not shared"
 
-    if unshared := [ref for ref, state in states.items() if state == "not shared"]:
-        withheld = yield from find_withheld(resolver.manifest, copies.own, unshared, to_team=True)
-        states |= {ref: "personal" for ref, why in withheld.items() if why.kind != "inherited"}
     return states
 
 

@@ -172,7 +172,7 @@ def _map_services(session: Session) -> Mapping[str, Project]:
 def _map_declarations(session: Session, services: Collection[str]) -> dict[Ref, Declaration]:
     """Return the entries in which these services may have a declared variable."""
     projects = session.get_cached(_map_services)
-    declared = {}
+    declared: dict[Ref, Declaration] = {}
     for service in services:
         manifest = projects[service].manifest
         for variable, declaration in manifest.declarations.items():

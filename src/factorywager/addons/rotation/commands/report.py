@@ -97,7 +97,8 @@ def label_rotated(session: Session, refs: Sequence[Ref]) -> str:
 
 def join_places(session: Session, services: Iterable[str]) -> str:
     """Name the folders of these services for a sentence, with their profile unless that is the default one."""
-    folders, profiles = [], {}
+    folders = []
+    profiles: dict[str, None] = {}
     for service in services:
         project = find_project(session, service)
         if project is None:
