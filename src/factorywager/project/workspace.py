@@ -103,9 +103,10 @@ def find_copy_error(app: Project) -> ConflictError | None:
 def _may_be_copy(app: Project) -> bool:
     """Whether a project is an unlisted app that names a service."""
     listed = app.manifest.members
-    if not listed or any(is_within(folder, app.directory) for folder in listed):
+    if not listed or app.directory in listed:
         return False
-    if app.directory in map(identify_path, listed):
+    # The root has the listed apps below it, and an app may be listed through a link.
+    if any(is_within(identify_path(folder), app.directory) for folder in listed):
         return False
     parent = app.load_folder(os.path.dirname(app.directory))
     return parent is not None and app.manifest.service not in parent.manifest.document["services"]
