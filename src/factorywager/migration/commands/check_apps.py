@@ -62,7 +62,7 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
             except FactoryWagerError:
                 if not (has_failed or any(errors.values())):  # otherwise, the report has its cause
                     raise
-    return [CheckedApp(format_path(folder), found) for folder, found in errors.items()]
+    return [CheckedApp(format_path(folder), errors[folder]) for folder in errors]
 
 
 def _check_app(session: Session, app: Resolver, warnings: list[str], *, offline: bool) -> None:
