@@ -24,6 +24,7 @@ _SCRIPT: Final = re.compile(
     r"|nodemon\.json|deno\.jsonc?|project\.json|\.mocharc\.\w+|pyproject\.toml|tox\.ini|pytest\.ini|launch\.json"
     r"|devcontainer\.json|\.devcontainer\.json"
 )
+_MAY_LOAD: Final = "|".join(("env", "sudo", "bun", *(rf"\b{name}\b" for name in PROCFILE_LOADERS)))
 SEPARATOR: Final = re.compile(r"&&|\|\||;")
 _WORD: Final = r"""["']?((?:\$\([^()\n]*\)|[^\s"';&|()<>,\]])+)"""
 ENV_FILE_OPTION: Final = re.compile(rf"""--env-file(?:-if-exists)?(?:=|["',\s]+){_WORD}""")
@@ -142,7 +143,7 @@ def find_script_uses(survey: Survey, path: str, text: str) -> Iterator[LoaderUse
     if name.endswith(".json"):
         text = re.sub(r'(",|\[)\s*\n\s*"', r'\1 "', text)
     for line in text.split("\n"):
-        if len(line) < 2000 and re.search("env|sudo|foreman|honcho|overmind|heroku|bun|goreman", line):
+        if len(line) < 2000 and re.search(_MAY_LOAD, line):
             yield from find_command_uses(survey, path, line, folders)
 
 
