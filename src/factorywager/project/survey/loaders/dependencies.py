@@ -9,13 +9,12 @@ from typing import Final
 from factorywager.project.dotenv.syntax.loaders import UNKNOWN
 from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.packages import PackageManifest
+from factorywager.project.survey.serverless_config import SERVERLESS_PLUGIN
 
 from .code import MODE_FILES, STANDARD_FILES
 from .commands import PROCFILE_RUNNER
 from .tools import FOREMAN, GODOTENV, HONCHO, NEST, NEXT, NUXT, NX, PARCEL, Tool, assume_tool
 from .uses import Caveat, LoaderUse
-
-SERVERLESS_PLUGIN: Final = "serverless-dotenv-plugin"
 
 _ONLY_DOTENV: Final = (".env",)
 _WITH_LOCAL: Final = (".env", ".env.local")
