@@ -13,7 +13,7 @@ from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
 
 from .checkout import Checkout, make_user
-from .files import API, PRODUCTION, ROOT, WEB, write_workspace
+from .files import API, PRODUCTION, ROOT, SENTRY, WEB, write_workspace
 
 _REMOTE = "https://example.com/acme/shop.git"  # it names the services; git uses only paths
 
@@ -35,13 +35,16 @@ class Team:
 
     Args:
         release: the words that start the `fw` that does this; none for today's.
+        cleanup: it stops the daemons, also if the import fails.
         has_keyrings: whether the two use GNOME Keyring. A CI job has none.
     """
 
-    def __init__(self, folder: Path, release: Sequence[str], *, has_turbo: bool, has_keyrings: bool) -> None:
+    def __init__(
+        self, folder: Path, release: Sequence[str], cleanup: ExitStack, *, has_turbo: bool, has_keyrings: bool
+    ) -> None:
         self._live, self._saved = folder / "live", folder / "saved"
         self._keyrings: dict[str, GnomeKeyring] = {}
-        self._cleanup = ExitStack()
+        self._cleanup = cleanup
 
         self.author = create_checkout(self._live, has_turbo=has_turbo)
         self.teammate = Checkout(self._live / "teammate/shop", make_user(self._live / "teammate/home"))
@@ -50,6 +53,8 @@ class Team:
             self._start_keyring("teammate", self.teammate)
 
         self._import(release)
+        for user in (self.author, self.teammate):
+            assert ("from the keyring" in user.fw("project explain", SENTRY).text) == has_keyrings
         with self._stop_keyrings():
             for user, keyring in self._keyrings.items():
                 shutil.copytree(keyring.bus.home, folder / f"keyring-{user}")
@@ -61,9 +66,6 @@ class Team:
             for user, keyring in self._keyrings.items():
                 _replace_folder(keyring.bus.home, self._live.with_name(f"keyring-{user}"))
             _replace_folder(self._live, self._saved)
-
-    def close(self) -> None:
-        self._cleanup.close()
 
     def share(self) -> None:
         """Push the author's secrets at the root, and commit."""

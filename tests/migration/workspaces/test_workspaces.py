@@ -9,6 +9,7 @@ import json
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
@@ -46,7 +47,7 @@ VARIANTS = {
     "keyring": Variant(has_keyrings=True),
     "1.8.5": Variant(release="3676a6c"),
 }
-SMOKE = ()
+SMOKE = (("vault", "copy-app"), ("vault", "rename-app"))  # about 30 s of CPU time, with the import
 
 
 def _list_rows() -> Iterator[object]:
@@ -61,6 +62,7 @@ def _list_rows() -> Iterator[object]:
 @pytest.fixture(scope="module")
 def restore_team(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[Variant], Team]]:
     teams: dict[Variant, Team] = {}
+    cleanup = ExitStack()
 
     def restore(variant: Variant) -> Team:
         if variant not in teams:
@@ -68,14 +70,13 @@ def restore_team(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[
             folder = tmp_path_factory.mktemp("team")
             release = _extract_release(variant.release, folder) if variant.release else []
             teams[variant] = Team(
-                folder, release, has_turbo="turbo" in variant.tools, has_keyrings=variant.has_keyrings
+                folder, release, cleanup, has_turbo="turbo" in variant.tools, has_keyrings=variant.has_keyrings
             )
         teams[variant].restore()
         return teams[variant]
 
-    yield restore
-    for team in teams.values():
-        team.close()
+    with cleanup:
+        yield restore
 
 
 def _extract_release(commit: str, folder: Path) -> list[str]:
@@ -97,7 +98,7 @@ def _make_judge(folder: Path, variant: Variant, change: Change) -> Judge:
     return Judge(expected, variant.tools)
 
 
-@pytest.mark.parametrize(("variant_name", "change_name"), _list_rows())
+@pytest.mark.parametrize(("variant_name", "change_name"), list(_list_rows()))
 def test_apps_get_the_values_of_plaintext_after_a_change(
     tmp_path, record_property, restore_team, variant_name, change_name
 ):
