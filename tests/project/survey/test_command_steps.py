@@ -34,6 +34,8 @@ def _package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     [
         ("DEBUG=1 timeout 60 uv run .venv/bin/pytest -x", ["pytest -x"]),
         ("env", ["env"]),
+        ("/usr/bin/env node_modules/.bin/cross-env .venv/bin/coverage run app.py", ["app.py"]),
+        ("bin/env python app.py", ["env python app.py"]),
         ("npm run dev", ["tsc", "vite --mode staging", "cd web", "eslint ."]),
         ("npm t --if-present -- api", ["jest", "jest --config e2e api"]),
         ("npm ci", ["npm ci"]),

@@ -19,6 +19,7 @@ _LAUNCHERS_WITH_SUBCOMMAND: Final = (
     "uv run", "poetry run", "pipenv run", "pdm run", "hatch run", "coverage run",
     "bundle exec", "npm exec", "pnpm exec", "yarn exec",
 )  # fmt: skip
+_PROGRAM_FOLDERS: Final = ("node_modules/.bin/", "venv/bin/")
 _MAX_CALLS: Final = 5  # scripts that call each other
 
 # These two are compiled on import, because the daemon would otherwise do that again for each start.
@@ -159,7 +160,9 @@ def strip_launchers(argv: Sequence[str]) -> list[str]:
 
 
 def _count_launcher_words(words: Sequence[str]) -> int:
-    program = os.path.basename(words[0])
+    # A script such as `bin/env` is the project's own, and may do anything.
+    is_installed = os.path.isabs(words[0]) or any(folder in words[0] for folder in _PROGRAM_FOLDERS)
+    program = os.path.basename(words[0]) if is_installed else words[0]
     if _is_assignment(words[0]) or program in _LAUNCHERS:
         return 1
     # `timeout` takes a duration first.
