@@ -29,6 +29,7 @@ LISTED = {
     "editor": (EDITOR, "launch.json (editor)", '"runtimeExecutable": "fw"'),
     "dev container": ({".devcontainer.json": "{}"}, ".devcontainer.json (dev container)", '"-e", "API_TOKEN"'),
     "Dockerfile": ({"Dockerfile": "COPY . ."}, "Dockerfile (Docker image)", "docker run -e API_TOKEN"),
+    "Dockerfile.php": ({"Dockerfile.php": "COPY . ."}, "Dockerfile.php (Docker image)", "docker run -e API_TOKEN"),
     "README": ({"README.md": "docker run -p 80:80 -v .:/app a"}, "README.md (docker run)", "docker run -e API_TOKEN"),
     "pm2": ({"ecosystem.config.js": ""}, "ecosystem.config.js (pm2)", "--update-env"),
     "Supervisor": ({"app.conf": "[program:app]\n"}, "app.conf (Supervisor)", "before each `command`"),

@@ -6,6 +6,7 @@ import os
 from collections.abc import Collection
 from typing import NamedTuple
 
+from factorywager.formats.dockerfile import is_dockerfile
 from factorywager.project.survey.files import CODE_SUFFIXES, Survey
 
 
@@ -47,7 +48,10 @@ class BrokenStart(NamedTuple):
 
 def may_start_app(name: str) -> bool:
     """Whether a file may hold a start. Of code, only Rake's tasks and pm2's configuration are understood."""
-    return not name.endswith(CODE_SUFFIXES) or name.endswith(".rake") or name.startswith(("ecosystem", "pm2"))
+    if not name.endswith(CODE_SUFFIXES):
+        return True
+    is_for_image = "file." in name and is_dockerfile(name)  # such as Dockerfile.php
+    return is_for_image or name.endswith(".rake") or name.startswith(("ecosystem", "pm2"))
 
 
 def list_files_below(survey: Survey, path: str) -> list[str]:
