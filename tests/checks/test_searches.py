@@ -45,8 +45,8 @@ def test_only_the_survey_lists_the_folders_of_a_project() -> None:
     assert find_callers(("api/", "migration/", "project/", "running/"), LISTINGS) == MAY_LIST
 
 
-def test_the_dotenv_package_starts_no_search_of_its_own() -> None:
-    assert find_callers(("project/dotenv/",), SEARCHES) == set()
+def test_delivery_starts_no_search_of_its_own() -> None:
+    assert find_callers(("project/dotenv/", "running/"), SEARCHES) == set()
 
 
 @pytest.mark.parametrize("code", ["os.walk(top)", "scandir(top)", "Path(top).rglob('*')"])

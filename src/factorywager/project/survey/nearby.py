@@ -131,6 +131,14 @@ class NearbySurvey:
         paths = Survey(identify_path(self._top), WIDE).list_files(is_makefile)
         return {path: remove_comments(read_text(path)) for path in paths}
 
+    def find_lost_to_cache(self, argv: Sequence[str], folder: str) -> set[str]:
+        """Return the variables that the script of ``vp run --cache SCRIPT`` loses. This searches the whole project."""
+        from .loaders.search import find_uses
+        from .loaders.vite_plus import find_lost_variables
+
+        survey = Survey(self._top)
+        return find_lost_variables(survey, " ".join(argv), folder, find_uses(survey))
+
     @cached_property
     def compose_words(self) -> set[str]:
         """The words in all of the repository's Compose files; none if it is too large to search."""
