@@ -250,7 +250,7 @@ RUNNING = READING - {"cli.secrets", "cli.secrets.commands"} | {
     "running.execution", "running.options", "running.plan", "running.references", "running.resources",
     "running.recording", "project.nested_runs", "project.nested_runs.delivery_record", "model.digests", "model.wsl",
     # it looks whether a `.env` beside the project's file has other values
-    "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
+    "detection", "detection.credential_patterns", "detection.lazy_pattern", "detection.spelling", "detection.tokens",
     "formats", "formats.document", "formats.dotenv", "formats.found", "formats.names",
 }  # fmt: skip
 

@@ -68,7 +68,7 @@ def _split_name(file: str) -> set[str]:
 
 def _normalize_prefix(file: str) -> str:
     name = file.replace("\\", "/").rpartition("/")[2].lower()
-    is_unusual = "env" in name and not name.startswith(".env.")
+    is_unusual = "env" in name and not f"{name}.".startswith(".env.")
     return re.sub(r"\A[._]?(?:dot)?env[._-]", ".env.", name) if is_unusual else name
 
 
