@@ -127,7 +127,8 @@ def test_serverless_does_not_deploy_functions_without_a_secret(tmp_path):
     refused = server.fw("run --profile production -- ./serverless deploy", status=12).err
     assert "the functions would not get API_KEY" in refused
     assert "fw setup --profile production" in refused
-    server.fw("run --profile production -- ./serverless logs")
+    for arguments in ("logs", "deploy --help", "deploy --config=other.yml"):
+        server.fw(f"run --profile production -- ./serverless {arguments}")
 
     server.fw("setup --profile production")
     assert "API_KEY" not in server.fw("run --profile production -- ./serverless deploy").err
