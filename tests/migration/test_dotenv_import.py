@@ -117,6 +117,31 @@ def test_declaring_without_the_import_stops_if_tests_set_the_variable(shop, line
     assert read(shop, ".env") == ENV
 
 
+@pytest.mark.parametrize("line", ["secret migrate - --declare", "import -", f"{MIGRATE} config.json"])
+def test_declaring_a_copy_of_the_value_in_env_stops_too(shop, line):
+    write(shop, {"config.json": f'{{"DATABASE_URL": "{DEVELOPMENT}"}}'})
+    error = shop.fw(line, stdin=ENV.encode(), status=2).unwrapped
+    assert WARNING in error
+    assert "`fw import .env`" in error
+
+
+def test_another_tools_export_is_not_taken_for_a_copy_of_env(shop):
+    shop.fw("import -", stdin=f"DATABASE_URL={LIVE}\n".encode())
+    assert start_app(shop) == LIVE
+
+
+def test_a_copy_of_the_value_in_env_may_go_to_a_profile(shop):
+    write(shop, {"factorywager.toml": '[project]\nservice = "local.shop"\n[profiles.eu]\ninherits = ["default"]\n'})
+    shop.fw("import - --profile eu", stdin=ENV.encode())
+    assert start_app(shop, mode="test") == TEST
+
+
+def test_a_file_that_needs_format_is_to_be_renamed_for_the_import(shop):
+    write(shop, {"keys.cfg": ENV})
+    error = shop.fw(f"{MIGRATE} keys.cfg --format dotenv", status=2).unwrapped
+    assert "give keys.cfg a name that ends in .env" in error
+
+
 def test_a_default_in_conftest_counts_as_a_value_for_tests(command):
     write(command, {".env": ENV, "conftest.py": f'import os\nos.environ.setdefault("DATABASE_URL", "{TEST}")\n'})
     assert "instead of conftest.py" in command.fw("secret migrate --declare", status=2).unwrapped

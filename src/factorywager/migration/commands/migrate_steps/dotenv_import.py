@@ -24,10 +24,11 @@ def can_import(session: Session, options: Options) -> bool:
     """Whether the command is to rewrite nothing but dotenv files in plaintext."""
     if not options.replace or options.format not in (None, "dotenv"):
         return False
-    return all(_is_plain_dotenv(session, file) for file in options.files_to_read)
+    return all(is_plain_dotenv(session, file) for file in options.files_to_read)
 
 
-def _is_plain_dotenv(session: Session, file: str) -> bool:
+def is_plain_dotenv(session: Session, file: str) -> bool:
+    """Whether a file is not encrypted, and is recognized as a dotenv file without ``--format``."""
     if file == STDIN or not os.path.isfile(file):
         return False
     raw = session.run(value_files.read_raw(file, Deadline(session.options.timeout)))

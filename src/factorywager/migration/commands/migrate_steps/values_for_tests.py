@@ -4,21 +4,27 @@ from __future__ import annotations
 
 import os
 from collections.abc import Container, Iterator, Sequence
+from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.errors import ArgumentValueError
 from factorywager.model.paths import format_path, identify_path
 from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
 from factorywager.project.manifest.compiled import DotenvTable
 from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.project.survey.scripts.modes import TEST, is_loaded_in, is_test_path
+
+from .dotenv_import import is_plain_dotenv
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.migration.commands.migrate import Options
     from factorywager.project.project import Project
     from factorywager.project.value_files import ValueFile
+
+    from .destination import MigrationDestination
 
 
 class ValueForTests(NamedTuple):
@@ -33,10 +39,9 @@ def find_test_values(
     sources: Sequence[ValueFile], variables: Container[str], project: Project | None
 ) -> Iterator[ValueForTests]:
     """Those of these variables that tests set themselves, in the dotenv files that the project has not imported."""
-    tables = () if project is None else project.manifest.dotenvs
-    imported = {identify_path(os.path.join(table.directory, file)) for table in tables for file in table.files}
-    for source in sources:
-        if source.path in (None, *imported) or source.format is None or source.format.name != "dotenv":
+    imported = _list_imported(project)
+    for source in filter(_is_dotenv_file, sources):
+        if source.path in imported:
             continue
         file = str(source.given_path)
         folder, name = os.path.split(os.path.abspath(file))
@@ -44,6 +49,35 @@ def find_test_values(
         for value in source.values:
             if value.key in variables:
                 yield from (ValueForTests(file, value.key, path) for path in _list_setters(layout, value.key))
+
+
+def find_copied_test_values(
+    sources: Sequence[ValueFile], declared: Container[str], destination: MigrationDestination
+) -> Iterator[ValueForTests]:
+    """The same for a pipe or another format that repeats a value of the folder's own files, as `cat .env |` does."""
+    if destination.service != destination.base_service:  # a profile's values, which tests do not get
+        return
+
+    copies = [value for source in filterfalse(_is_dotenv_file, sources) for value in source.values]
+    layout = DotenvLayout(DotenvTable(destination.folder, USUAL_NAMES), destination.folder)
+    imported = _list_imported(destination.project)
+    for value in copies:
+        variable = value.label or value.key
+        base = layout.find_base_file(variable) if variable in declared else None
+        if base is None or identify_path(base.path) in imported:
+            continue
+        if base.lines[variable].unquoted == value.value:
+            file = format_path(base.path)
+            yield from (ValueForTests(file, variable, path) for path in _list_setters(layout, variable))
+
+
+def _is_dotenv_file(source: ValueFile) -> bool:
+    return source.path is not None and source.format is not None and source.format.name == "dotenv"
+
+
+def _list_imported(project: Project | None) -> set[str]:
+    tables = () if project is None else project.manifest.dotenvs
+    return {identify_path(os.path.join(table.directory, file)) for table in tables for file in table.files}
 
 
 def _list_setters(layout: DotenvLayout, variable: str) -> list[str]:
@@ -72,6 +106,8 @@ def check_test_values(session: Session, options: Options, test_values: Sequence[
     )
     problem = f"under `fw run`, tests would get {names} from {file} instead of {format_path(setter)}"
     hint = f"use `{get_hint_builder(session).format_store_command('import', file)}`, which keeps them apart"
+    if options.format is not None and not is_plain_dotenv(session, file):  # the import has no --format
+        hint = f"give {file} a name that ends in .env and use `fw import` with it, which keeps them apart"
     if options.declare:
         raise ArgumentValueError(problem, hint=hint)
     undo = "undo this migration and " if options.treatment is FileTreatment.BLANK else ""
