@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from factorywager.errors import ConflictError
 from factorywager.formats.structured.json_editing import load_json
 from factorywager.migration.mcp.configs import parse_config
 from factorywager.migration.mcp.launching import choose_launcher
@@ -302,6 +303,13 @@ def test_undo_all_does_not_write_another_projects_secret(project: CommandLine) -
     file = write_config(project.directory / ".mcp.json", a=entry)
     project.fw("import --undo --all", status=20)
     assert TOKEN not in file.read_text()
+
+
+def test_env_vars_that_are_an_array_of_tables_are_rejected() -> None:
+    raw = f'[mcp_servers.a]\ncommand = "x"\nenv.TOKEN = "{TOKEN}"\n[[mcp_servers.a.env_vars]]\nname = "A"\n'.encode()
+    config = parse_config(raw, ".codex/config.toml")
+    with pytest.raises(ConflictError, match="cannot edit"):
+        plan_mcp_import(config, raw, find_tokens(config), "s", choose_launcher(config, "/bin/fw", None), "b", set())
 
 
 @long

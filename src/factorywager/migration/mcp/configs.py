@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial, reduce
 from typing import Any, Final, NamedTuple
 
-from factorywager.errors import CorruptError
+from factorywager.errors import ConflictError, CorruptError
 from factorywager.formats.document import Document, KeyPath
 from factorywager.formats.found import path_ends_with
 from factorywager.formats.names import make_display_key
 from factorywager.formats.structured import json_text, toml
 from factorywager.formats.structured.json_editing import edit_values, load_json
+from factorywager.formats.structured.toml_editing import UneditableTomlError
 from factorywager.model.home import user_home
 from factorywager.model.paths import identify_path
 from factorywager.project.value_files import MAX_FILE_BYTES
@@ -146,7 +147,11 @@ class McpConfig(NamedTuple):
     def edit_servers(self, edits: Mapping[KeyPath, Callable[[McpConfig], McpConfig]]) -> McpConfig:
         """Apply to each server's entry its function.  The rest of a JSON file, which can be large, is parsed once."""
         if self.is_toml or not edits:
-            return reduce(lambda config, edit: edit(config), edits.values(), self)
+            try:
+                return reduce(lambda config, edit: edit(config), edits.values(), self)
+            except UneditableTomlError as error:
+                hint = "write each server's `env_vars` as `env_vars = […]`, then try again"
+                raise ConflictError(f"{self.given_path}: {error}", hint=hint) from None
 
         def edit_entry(path: KeyPath, text: str) -> str:
             return edits[path](self.reparse(text)).text

@@ -98,6 +98,12 @@ def test_integrate_codex_adds_the_timeout_and_env_vars_to_an_outdated_mcp_server
     assert sorted(server["env_vars"]) == sorted([*FORWARDED_VARIABLES, *(["MINE"] if listed else [])])
 
 
+def test_integrate_codex_rejects_env_vars_that_are_an_array_of_tables() -> None:
+    entry = 'command = "factorywager"\nargs = ["mcp"]\n[[mcp_servers.factorywager.env_vars]]\nname = "MINE"\n'
+    with pytest.raises(ConflictError, match="env_vars"):
+        _changed("codex", f"[mcp_servers.factorywager]\n{entry}")
+
+
 @pytest.mark.parametrize(("tool", "key"), [("gemini", "mcpServers"), ("opencode", "mcp"), ("cursor", "mcpServers")])
 def test_comments_and_trailing_commas_are_kept(tool: str, key: str) -> None:
     head, rest = f'\ufeff// mine\r\n{{\r\n  "{key}": {{', '\r\n    "a": {"x": [1,],}, /* b */\r\n  },\r\n}\r\n'

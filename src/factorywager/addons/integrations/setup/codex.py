@@ -79,7 +79,10 @@ def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
     if "env_vars" not in entry:
         text = set_value(text, (*_TABLE, "env_vars"), _format_array(names))
     elif names:
-        text = insert_items(text, (*_TABLE, "env_vars"), [TomlSource(_wrap_names(names))], index=0)
+        try:
+            text = insert_items(text, (*_TABLE, "env_vars"), [TomlSource(_wrap_names(names))], index=0)
+        except UneditableTomlError:
+            raise setting_conflict_error(path, "`env_vars` is not written as `env_vars = […]`") from None
     return ToolChange((text,), advice="The existing entry was out of date; restart codex in this project.")
 
 
