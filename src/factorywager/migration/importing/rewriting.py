@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.migration.merging_edits import split_statements
 from factorywager.project.dotenv.syntax.header import add_header
+from factorywager.system.files.reading import encode_file_text
 
 if TYPE_CHECKING:
     from factorywager.formats.found import FoundValue
@@ -49,7 +50,7 @@ def _find_comments(raw: bytes, lines: Collection[tuple[str, str]]) -> Iterator[t
     end = len(BOM_UTF8) * raw.startswith(BOM_UTF8)
     for statement in split_statements(raw):
         begin = end
-        end += len((statement.text + statement.end).encode("utf-8", "surrogateescape"))
+        end += len(encode_file_text(statement.text + statement.end))
         line = statement.line
         if line and line.form == "comment" and (line.name, line.text) in lines and statement.text.endswith(line.text):
             yield begin, end

@@ -35,6 +35,7 @@ from factorywager.project.folder_services import find_folder_service
 from factorywager.project.kinds.inference import infer_type
 from factorywager.project.survey.env_reads.env_read import EnvRead, is_ambient_variable
 from factorywager.project.value_files import ValueFile
+from factorywager.system.files.reading import decode_file_text
 
 from .declarable import is_declarable
 from .foreign_manifests import ForeignDeclaration
@@ -393,7 +394,7 @@ def _read_comments(raw: bytes) -> dict[int | None, str]:
     """The comment above each line of an example file, unless it may hold a value."""
     descriptions: dict[int | None, str] = {}
     above: list[str] = []
-    for number, line in enumerate(raw.decode("utf-8", "replace").splitlines(), 1):
+    for number, line in enumerate(decode_file_text(raw).splitlines(), 1):
         text = line.strip()
         if text.startswith("#"):
             above.append(text.lstrip("#").strip())

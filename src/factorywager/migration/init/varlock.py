@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from factorywager.project.survey.env_reads.env_read import VARIABLE_NAME
+from factorywager.system.files.reading import decode_file_text
 
 from .foreign_manifests import ForeignDeclaration, IncludedFile
 
@@ -83,7 +84,7 @@ def list_imports(raw: bytes, file: str) -> list[IncludedFile]:
 
 def _parse_schema(raw: bytes) -> tuple[list[_Item], list[str]]:
     """The items, and the lines of the header: of every comment before the first item that does not touch it."""
-    text = raw.decode("utf-8-sig", "replace").replace("\r\n", "\n")
+    text = decode_file_text(raw).replace("\r\n", "\n")
     items: list[_Item] = []
     header: list[str] = []
     above: list[str] = []

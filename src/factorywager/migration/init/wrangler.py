@@ -14,6 +14,7 @@ from typing import Any, Final
 from factorywager.errors import CorruptError
 from factorywager.formats.structured.json_text import blank_comments
 from factorywager.project.survey.env_reads.env_read import VARIABLE_NAME
+from factorywager.system.files.reading import decode_file_text
 
 from .foreign_manifests import ForeignDeclaration, IncludedFile
 
@@ -27,7 +28,7 @@ def read_wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     Raises:
         CorruptError: it is not valid.
     """
-    text = raw.decode("utf-8", "replace").removeprefix("\ufeff")
+    text = decode_file_text(raw)
     try:
         secrets = parse_config(text, file).get("secrets")
     except (ValueError, RecursionError):

@@ -6,6 +6,8 @@ import os
 import re
 from typing import Final
 
+from factorywager.system.files.reading import decode_file_text
+
 from .files import YAML_SUFFIXES, Survey, is_template
 
 _NAME: Final = r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml"
@@ -46,5 +48,5 @@ def read_compose_text(survey: Survey, path: str) -> str:
     """Return the text of a Compose file that is in use; empty for a template, and for any other file."""
     if not path.endswith(YAML_SUFFIXES) or is_template(os.path.basename(path)):
         return ""
-    text = survey.read_bytes(path).decode(errors="replace")
+    text = decode_file_text(survey.read_bytes(path))
     return text if is_compose_file(path, text) else ""

@@ -15,7 +15,7 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.location import is_within
 from factorywager.system.files.descriptor import is_link
-from factorywager.system.files.reading import convert_to_utf8, read_file_text, read_regular_file
+from factorywager.system.files.reading import convert_to_utf8, decode_file_text, read_file_text, read_regular_file
 
 _NOT_SEARCHED: Final = frozenset(
     {"node_modules", "vendor", "venv", "site-packages", "__pycache__", "dist", "build", "target", "coverage"}
@@ -279,7 +279,7 @@ def get_table(document: object, *keys: str) -> dict[str, Any]:
 
 def decode_text(raw: bytes) -> str:
     """A file's text with Unix newlines, and without the very long lines of generated code, which slow down patterns."""
-    return "\n".join(line if len(line) < 20_000 else "" for line in raw.decode("utf-8-sig", "replace").splitlines())
+    return "\n".join(line if len(line) < 20_000 else "" for line in decode_file_text(raw).splitlines())
 
 
 def _extract_code(notebook: bytes) -> bytes:

@@ -135,7 +135,7 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
     if b"\0" in raw[:1024]:
         return
 
-    text = raw.decode("utf-8", "replace").replace("\r\n", "\n")
+    text = decode_file_text(raw).replace("\r\n", "\n")
     read = find_reader(name, text[:200])
     if read is not None:
         yield from read(text)

@@ -6,6 +6,7 @@ import pytest
 
 from factorywager.flow import Flow
 from factorywager.project.dotenv.editing import relinking
+from factorywager.project.dotenv.syntax.header import remove_header
 
 from ..checkout import COMMENT, DJANGO, NEXT, PRODUCTION, PYTHON, TEST_FILE, Checkout
 
@@ -35,6 +36,19 @@ def test_run_rewrites_a_secret_s_comment_as_a_reference_once_env_test_sets_the_v
     assert delivered.variables[variable] == "dev"
     assert f"\nKEY=${{{variable}}}\n# A=fw://" in (shop.root / folder / ".env").read_text()
     delivered.assert_messages("warning: another dotenv file now sets KEY, so *.env was updated*`fw run --only KEY`")
+
+
+@pytest.mark.parametrize("start", [b"", b"\xef\xbb\xbf"], ids=["plain", "byte order mark"])
+def test_rewriting_a_comment_keeps_every_other_byte_of_a_file_with_latin_1(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, start: bytes
+) -> None:
+    _set_committed(monkeypatch, None)
+    shop.add(COMMENT | TEST_FILE, PYTHON)
+    file = shop.root / ".env"
+    before = start + b"# caf\xe9\r\nCITY=K\xf6ln\r\n# KEY=fw://shop/key\r\nNAME=Zo\xc3\xab \xff"
+    file.write_bytes(before)
+    [variable] = shop.deliver(may_edit=True).variables.keys() - {"CITY", "NAME"}
+    assert remove_header(file.read_bytes()) == before.replace(b"# KEY=fw://shop/key", f"KEY=${{{variable}}}".encode())
 
 
 @pytest.mark.parametrize(

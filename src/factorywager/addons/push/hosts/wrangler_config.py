@@ -15,7 +15,7 @@ from factorywager.errors import ArgumentValueError, CorruptError
 from factorywager.flow import Deadline
 from factorywager.migration.init.wrangler import parse_config
 from factorywager.model.paths import format_path, identify_path
-from factorywager.system.files.reading import FileKind, read_user_file
+from factorywager.system.files.reading import FileKind, decode_file_text, read_user_file
 
 ENVIRONMENT_VARIABLE: Final = "CLOUDFLARE_ENV"
 ACCOUNT_VARIABLE: Final = "CLOUDFLARE_ACCOUNT_ID"
@@ -163,7 +163,7 @@ def _read_config(path: str) -> Mapping[str, Any]:
 
 
 def _read_text(path: str) -> str:
-    return read_user_file(path, _CONFIG_FILE, Deadline(None)).raw.decode("utf-8-sig", errors="replace")
+    return decode_file_text(read_user_file(path, _CONFIG_FILE, Deadline(None)).raw)
 
 
 def _list_env_files(typed_environment: str | None) -> list[str]:

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import re
+from codecs import BOM_UTF8
 from typing import Final
+
+from factorywager.system.files.reading import decode_losslessly, encode_losslessly
 
 from .lines import index_lines
 
@@ -24,7 +27,6 @@ KNOWN_LINES: Final = (
     "# Do not upload this file: use fw push instead, as the Deploy guide explains.",
 )
 
-_BOM: Final = "\ufeff"
 _NEWLINE: Final = r"\r\n?|\n"
 _HEADER_LINE: Final = f"(?:{'|'.join(map(re.escape, KNOWN_LINES))})"
 
@@ -33,15 +35,15 @@ def add_header(raw: bytes, lines: tuple[str, str] = HEADER) -> bytes:
     """The file with the comment, in its own newlines; unchanged if it has one of the comment's lines already."""
     if remove_header(raw) != raw:
         return raw
-    text = raw.decode("utf-8", "surrogateescape")
+    text = decode_losslessly(raw)
     newline = match[0] if (match := re.search(_NEWLINE, text)) else "\n"
     comment, offset = newline.join(lines), 0
-    if text.startswith((_BOM, "#!")):  # the first line stays first: not every loader skips a byte order mark
-        spans = [line.span for line in index_lines(text.replace(_BOM, " ", 1)).values()]
+    if raw.startswith((BOM_UTF8, b"#!")):  # the first line stays first: not every loader skips a byte order mark
+        spans = [line.span for line in index_lines(text).values()]
         ends = (end for end in re.finditer(_NEWLINE, text) if not any(a < end.start() < b for a, b in spans))
         offset = next((end.end() for end in ends), -1)
     text = text + newline + comment if offset < 0 else text[:offset] + comment + newline + text[offset:]
-    return text.encode("utf-8", "surrogateescape")
+    return encode_losslessly(text, like=raw)
 
 
 def mark_adopted(raw: bytes) -> bytes:
@@ -51,7 +53,7 @@ def mark_adopted(raw: bytes) -> bytes:
 
 def remove_header(raw: bytes) -> bytes:
     """The file without the comment, wherever it is now, and with every other byte."""
-    text = raw.decode("utf-8", "surrogateescape")
+    text = decode_losslessly(raw)
     text = re.sub(rf"(?:(?:{_NEWLINE}){_HEADER_LINE}){{1,2}}\Z", "", text)
-    text = re.sub(rf"(?<![^\r\n{_BOM}]){_HEADER_LINE}(?:{_NEWLINE})", "", text)
-    return text.encode("utf-8", "surrogateescape")
+    text = re.sub(rf"(?<![^\r\n]){_HEADER_LINE}(?:{_NEWLINE})", "", text)
+    return encode_losslessly(text, like=raw)
