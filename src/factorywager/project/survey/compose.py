@@ -11,6 +11,7 @@ from factorywager.system.files.reading import decode_file_text
 from .files import YAML_SUFFIXES, Survey, is_template
 
 _NAME: Final = r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml"
+_STANDARD_NAME: Final = r"(?:docker-)?compose(?:[.-][\w.-]+)?\.ya?ml"
 _CI_FILE: Final = r"\.(?:gitlab-ci|woodpecker|drone)\b"  # these have `services` or `include` too
 
 # Compose's services are a mapping. Those of Render, DigitalOcean and Travis are a list.
@@ -18,6 +19,7 @@ _SERVICES: Final = r"(?m)^services:(?!(?>\s|#.*)*+[-\[]).*+(?>\n(?>[ \t\r#].*+)?
 # Symfony and many apps configure `services` too, but without the keys of a container.
 _CONTAINER_KEY: Final = (
     r"[\s{,](?:image|build|volumes|env_file|environment|ports|extends|depends_on|deploy|labels|entrypoint|<<):"
+    r"|[\s{,](?:healthcheck|container_name|extra_hosts|networks|network_mode):"
     r"|(?m:^[ \t]+command:)"
 )
 # Jekyll and Dart have `include` too, but not for a list of YAML files.
@@ -27,6 +29,11 @@ _INCLUDE: Final = r"(?m)^include:(?>\s|#.*)*+[-\[]\s*(?:path:|env_file:|project_
 def has_compose_name(path: str) -> bool:
     """Whether the name alone shows a Compose file, as ``docker-compose.prod.yml`` does."""
     return re.fullmatch(_NAME, os.path.basename(path)) is not None
+
+
+def has_standard_name(path: str) -> bool:
+    """Whether a file is certainly for Docker Compose. Other tools' files look alike, as ``serverless-compose.yml``."""
+    return path.endswith(YAML_SUFFIXES) and re.fullmatch(_STANDARD_NAME, os.path.basename(path)) is not None
 
 
 def is_compose_file(path: str, text: str) -> bool:

@@ -20,11 +20,11 @@ from factorywager.project.manifest.compiled import Manifest
 from factorywager.project.manifest.composing import list_inputs
 from factorywager.system.files.reading import convert_to_utf8, decode_file_text, read_regular_file
 
-from .compose import has_compose_name, is_compose_file
+from .compose import has_standard_name
 from .env_reads import compose
 from .env_reads.env_read import EnvRead, is_ambient_variable
 from .env_reads.languages import find_reader
-from .files import YAML_SUFFIXES, Folder, Limits, Survey, join_paths, read_text
+from .files import Folder, Limits, Survey, join_paths, read_text, should_search_folder
 
 _MAX_BYTES: Final = 1 << 20  # bytes of a file; what is longer was not written by hand
 # A skipped program would make its variables look unused, so there is no end, and submodules count too.
@@ -75,7 +75,7 @@ def find_env_reads(
         for path in (found, *_list_included(found)):
             if (path, project) in seen:
                 continue
-            if path != found or _is_compose(path):
+            if path != found or has_standard_name(path):
                 seen.add((path, project))
 
             relative = make_relative_path(path, directory)
@@ -89,22 +89,22 @@ def find_env_reads(
 def _choose_folders(rules: ExclusionRules, folder: Folder) -> Iterator[str]:
     """Yield the folders that are not hidden or ignored."""
     rules.enter_directory(folder.path, set(folder.files))
-    for path in folder.list_searched_folders():
-        if not os.path.basename(path).startswith((".", "bower_components")) and not rules.check_excluded(path, True):
+    for name in folder.folders:
+        if name.startswith((".", "bower_components")):
+            continue
+        path = os.path.join(folder.path, name)
+        is_searched = should_search_folder(name) or name == "venv"  # a real environment has its mark
+        if is_searched and not rules.check_excluded(path, True):
             yield path
-
-
-def _is_compose(path: str) -> bool:
-    return path.endswith(YAML_SUFFIXES) and is_compose_file(path, read_text(path, _MAX_BYTES))
 
 
 def _list_included(path: str) -> Iterator[str]:
     """The files that a Compose file names, except those whose own name shows that they are Compose files."""
-    if not _is_compose(path):
+    if not has_standard_name(path):
         return
     with suppress(CorruptError):  # `find_reads_in_file` reports invalid YAML
         for other in join_paths(os.path.dirname(path), compose.list_included_files(read_text(path, _MAX_BYTES), path)):
-            if not has_compose_name(other):
+            if not has_standard_name(other):
                 yield other
 
 
@@ -123,7 +123,8 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
     except (OSError, ValueError):  # a path from a Compose file may hold a NUL
         return
 
-    if is_included or _is_compose(path):
+    # A guess would fail `fw check --code` for the variables of CI files and other tools.
+    if is_included or has_standard_name(path):
         if len(raw) > _MAX_BYTES:
             raise CorruptError(f"{name} is larger than {_MAX_BYTES:,} bytes")
         yield from compose.find_reads(decode_file_text(raw), name)
