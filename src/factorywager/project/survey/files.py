@@ -43,9 +43,11 @@ TASK_FILES: Final = (
     *MAKEFILES,
     *JUSTFILES,
 )
-TEST_WORD: Final = (
-    r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
-)
+TEST_WORDS: Final = (
+    "test", "tests", "testing", "spec", "e2e", "jest", "vitest", "mocha", "ava", "pytest", "unittest", "tox", "nox",
+    "phpunit", "pest", "rspec",
+)  # fmt: skip
+TEST_WORD: Final = rf"(?<![a-z])(?:{'|'.join(TEST_WORDS)})(?![a-z])"
 _ENVIRONMENT_WORDS: Final = (b"env", b"_server", b"set_var")  # the last two are PHP's and Rust's
 _COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
 _PROJECT_FILE: Final = (

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import make_relative_path
-from factorywager.project.survey.files import TEST_WORD, read_text, remove_comments
+from factorywager.project.survey.files import TEST_WORDS, read_text, remove_comments
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -23,7 +23,7 @@ MODE_NAMES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", 
 _ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
 _TEST_FOLDERS: Final = frozenset({"e2e", "spec", "integration", "testdata", "__tests__"})
 # These two are compiled on import, because the daemon would otherwise do that again for each start.
-_TEST_PATTERN: Final = re.compile(TEST_WORD)
+_WORD: Final = re.compile("e2e(?![a-z])|[a-z]+")  # `TEST_WORD` takes far longer to compile
 # A folder such as /tmp/test, or the shell's own `test`.
 _NOT_A_TEST: Final = re.compile(r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s")
 _MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
@@ -48,18 +48,22 @@ def find_modes(
     text = " ".join(_NOT_A_TEST.sub(" ", fragment) for fragment in [*short_words, *scripts])
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
-    if _TEST_PATTERN.search(text) or short_words[:2] == ["npm", "t"]:
+    if _has_test_word(text) or short_words[:2] == ["npm", "t"]:
         modes.append(TEST)
     elif "task" in text or "just" in text:  # else nothing need be imported
         modes += _find_task_modes(argv, directory, tables)
     return normalize_modes(modes)
 
 
+def _has_test_word(text: str) -> bool:
+    return not set(_WORD.findall(text)).isdisjoint(TEST_WORDS)
+
+
 def _find_task_modes(argv: Sequence[str], directory: str, tables: Sequence[DotenvTable]) -> list[str]:
     from factorywager.project.survey.tasks.outline import read_reachable_text
 
     text = read_reachable_text(argv, directory)
-    if text is not None and not _TEST_PATTERN.search(text):
+    if text is not None and not _has_test_word(text):
         return []
     from factorywager.project.survey.tasks.task_runners import find_started_tasks
     from factorywager.project.survey.tasks.task_tests import is_test_run
@@ -92,7 +96,7 @@ def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
 def is_test_path(path: str, directory: str) -> bool:
     """Whether a file of code below a folder is a test, or sets tests up: ``conftest.py``, ``src/setupTests.ts``."""
     words = re.findall("[a-z0-9]+", re.sub("(?=[A-Z][a-z])", " ", make_relative_path(path, directory)).lower())
-    return any(word in ("conftest", "playwright", "cypress") or _TEST_PATTERN.fullmatch(word) for word in words)
+    return any(word in ("conftest", "playwright", "cypress", *TEST_WORDS) for word in words)
 
 
 def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:
