@@ -33,12 +33,13 @@ else:
 
     def _complete_values(cls, values, named):
         """The values of all fields, which were given in order or by name, or have a default."""
-        fields, defaults = cls._fields, cls._field_defaults
-        try:
-            rest = [named.pop(name) if name in named else defaults[name] for name in fields[len(values) :]]
+        fields = cls._fields
+        names = fields[len(values) :]
+        try:  # without a loop in Python, because a loader's row has dozens of fields
+            rest = [*map((cls._field_defaults | named).__getitem__, names)]
         except KeyError:  # one has neither
             rest = []
-        if named or len(values) + len(rest) != len(fields):
+        if not all(map(names.__contains__, named)) or len(values) + len(rest) != len(fields):
             raise TypeError(f"{cls.__qualname__} takes one value for each of its fields: {', '.join(fields)}")
         return [*values, *rest]
 
