@@ -37,6 +37,7 @@ _SCRIPT_SUFFIXES: Final = (
 YAML_SUFFIXES: Final = (".yaml", ".yml")
 MAKEFILES: Final = ("GNUmakefile", "makefile", "Makefile")  # in the order in which make looks for them
 JUSTFILES: Final = ("justfile", "Justfile", ".justfile")
+PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")  # these run the scripts of package.json
 # Files that list the commands of a project.
 TASK_FILES: Final = (
     *("package.json", "Procfile", "Procfile.dev", "Taskfile.yml", "Taskfile.yaml", "pyproject.toml"),

@@ -10,8 +10,9 @@ from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import get_current_directory
+from factorywager.project.survey.files import PACKAGE_MANAGERS
 
-from .package_scripts import PACKAGE_MANAGERS, ScriptCall, find_script_call, leaves_package
+from .package_scripts import ScriptCall, find_script_call, leaves_package
 
 # The programs that start the rest of their command line, and pass their environment on.
 _LAUNCHERS: Final = ("env", "exec", "time", "npx", "bunx", "uvx", "cross-env")

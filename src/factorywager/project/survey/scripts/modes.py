@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import make_relative_path
-from factorywager.project.survey.files import TEST_WORDS, read_text, remove_comments
+from factorywager.project.survey.files import PACKAGE_MANAGERS, TEST_WORDS, read_text, remove_comments
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -24,8 +24,8 @@ _ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": 
 _TEST_FOLDERS: Final = frozenset({"e2e", "spec", "integration", "testdata", "__tests__"})
 # These two are compiled on import, because the daemon would otherwise do that again for each start.
 _WORD: Final = re.compile("e2e(?![a-z])|[a-z]+")  # `TEST_WORD` takes far longer to compile
-# A folder such as /tmp/test, or the shell's own `test`.
-_NOT_A_TEST: Final = re.compile(r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s")
+_FOLDER: Final = re.compile(r"(?<![\w.])/\S*/")
+_SHELL_TEST: Final = r"(?:^|[;&|(!]|\bif)\s*test\s"
 _MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
 _BUILD: Final = r"(?:(?<![^\s'\"])build|\bnext start)(?![^\s;&|'\"])(?![^;&|\n]*--mode)"
 _PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
@@ -40,12 +40,10 @@ def find_modes(
     Args:
         tables: those of all the dotenv files whose secrets the command gets, if they are known.
     """
-    from .package_scripts import find_scripts
-
     modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
-    scripts = find_scripts(short_words, directory, with_hooks=False)
-    text = " ".join(_NOT_A_TEST.sub(" ", fragment) for fragment in [*short_words, *scripts])
+    scripts = _find_scripts(short_words, directory)
+    text = " ".join(map(_remove_false_signs, [*short_words, *scripts]))
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
     if _has_test_word(text) or short_words[:2] == ["npm", "t"]:
@@ -53,6 +51,21 @@ def find_modes(
     elif "task" in text or "just" in text:  # else nothing need be imported
         modes += _find_task_modes(argv, directory, tables)
     return normalize_modes(modes)
+
+
+def _find_scripts(argv: Sequence[str], directory: str) -> list[str]:
+    if set(argv[:1]).isdisjoint(PACKAGE_MANAGERS):  # saves the import
+        return []
+    from .package_scripts import find_scripts
+
+    return find_scripts(argv, directory, with_hooks=False)
+
+
+def _remove_false_signs(text: str) -> str:
+    """Return a text without the shell's own ``test``, and without folders such as /tmp/test."""
+    if "test" in text:  # else the expression need not be compiled
+        text = re.sub(_SHELL_TEST, " ", text)
+    return _FOLDER.sub(" ", text)
 
 
 def _has_test_word(text: str) -> bool:
@@ -73,9 +86,7 @@ def _find_task_modes(argv: Sequence[str], directory: str, tables: Sequence[Doten
 
 def is_production_build(argv: Sequence[str], directory: str) -> bool:
     """Whether a command makes or serves a build, for which frameworks choose production without showing the mode."""
-    from .package_scripts import find_scripts
-
-    texts = find_scripts(argv, directory, with_hooks=False) or [" ".join(argv)]
+    texts = _find_scripts(argv, directory) or [" ".join(argv)]
     candidates = [text for text in texts if "build" in text or "next start" in text]  # else nothing need be compiled
     return any(re.search(_BUILD, text) for text in candidates)
 

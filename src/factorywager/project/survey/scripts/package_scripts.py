@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
+from factorywager.project.survey.files import PACKAGE_MANAGERS
 
-PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
 RUNS_IN_PACKAGES: Final = (
     r"(?:yarn |pnpm )?(?:turbo|lerna) |yarn workspaces? "
     r"|npm .*(?<= )(?:--workspaces?|-ws?)\b|(?:pnpm|bun) (?:run )?(?:-r|--recursive|-F|--filter)\b"
