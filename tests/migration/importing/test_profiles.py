@@ -205,7 +205,6 @@ def test_the_root_of_a_monorepo_passes_the_profile_to_its_apps(command: CommandL
     files = {f"{app}/{name}": text for app in ("api", "web") for name, text in (PYTHON | BASE).items()}
     files["api/.env.production"] = PRODUCTION[".env.production"]
     import_files(command, files, "api/.env", "web/.env", "api/.env.production")
-    add_profiles(command)
     assert OTHER not in str(run_env(command))
     got = run_env(command, "--profile", "production")
     assert got == {
@@ -213,6 +212,12 @@ def test_the_root_of_a_monorepo_passes_the_profile_to_its_apps(command: CommandL
         find_reference(command, "web/.env", "STRIPE_KEY"): SECRET,
     }
     assert "PORT: run the command in api" in command.fw("run --profile production -- true").err
+
+
+def test_the_secret_of_the_only_app_is_a_plain_variable_at_the_root(command: CommandLine) -> None:
+    files = {f"backend/{name}": text for name, text in (PYTHON | BASE).items()}
+    import_files(command, files | {".git/HEAD": ""})
+    assert run_env(command)["STRIPE_KEY"] == SECRET
 
 
 @pytest.mark.external

@@ -58,11 +58,14 @@ def test_plan_links_replaces_a_line_that_env_local_overrides_only_if_no_value_is
     assert _list_edited_files(shop, files, replaced=["KEY"], agreed=agreed) == edited
 
 
-def test_an_app_s_new_secret_gets_a_reference(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
-    shop.add({}, members=["apps/api"])
+@pytest.mark.parametrize(("other", "form"), [("web/.env", "KEY=${FW_"), ("web/.env.example", "# KEY=fw:")])
+def test_an_app_s_new_secret_gets_a_reference_if_there_is_another_app(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, other: str, form: str
+) -> None:
+    shop.add({f"apps/{other}": "PORT=1"}, members=["apps/api"])
     shop.add({".env": "OLD=a # comment"}, PYTHON, folder="apps/api", declare={"KEY": ""})
     monkeypatch.chdir("apps/api")
     resolver = shop.open()
     layout = resolver.dotenv.layouts[-1]
     [(change, _)] = plan_links(layout, resolver.manifest, layout.imported, {"KEY": "new"}, (), replaces_samples=False)
-    assert "\nKEY=${FW_" in change.after.decode()
+    assert f"\n{form}" in change.after.decode()
