@@ -12,9 +12,11 @@ _OWN = "[secrets.KEY]\nown = true"
 _FILE = {".env": "PORT=3000"}
 
 
-def _add_workspace(repo: Repository, app: str, entries: str, files: dict[str, str] | None = _FILE) -> None:
+def _add_workspace(
+    repo: Repository, app: str, entries: str, files: dict[str, str] | None = _FILE, root: str = ""
+) -> None:
     """Each entry's value is the name of its service."""
-    repo.add(f'members = ["web"]\n[secrets.KEY]\n{PROFILES}')
+    repo.add(f'members = ["web"]\n[secrets.KEY]\n{PROFILES}{root}')
     repo.add(app, files, "web", "shop.web")
     for service in entries.split():
         repo.set(f"{service}/key", service)
@@ -30,8 +32,8 @@ def _add_workspace(repo: Repository, app: str, entries: str, files: dict[str, st
         (_OWN, "shop shop.web", "production", "shop.web"),
         # The import declares the app's variable without `own`, and in plaintext it never had the root's value.
         ("[secrets.KEY]", "shop shop/production shop.web", "production", "shop.web"),
-        # The declaration has moved to the root.
-        ("", "shop shop.web", "", "shop"),
+        # `fw migrate` in the app stores an entry there, and does not declare it.
+        ("", "shop shop.web", "", "shop.web"),
         ("", "shop/production shop.web", "production", "shop/production"),
         ("", "shop shop.web/production", "production", "shop.web/production"),
         ("", "shop.web", "", "shop.web"),
@@ -42,6 +44,17 @@ def test_an_app_gets_the_entry_of_the_strongest_profile_from_the_variable_s_home
 ) -> None:
     _add_workspace(repo, app, entries)
     assert reveal(repo.open("web", profile).resolve_all(["KEY"])) == {"KEY": expected}
+
+
+def test_in_a_team_an_entry_that_is_left_in_an_app_does_not_hide_the_root_s(repo: Repository) -> None:
+    _add_workspace(repo, "", "shop shop.web", root='[sources.team]\nkind = "team"')
+    assert reveal(repo.open("web").resolve_all(["KEY"])) == {"KEY": "shop"}
+
+
+@pytest.mark.parametrize("key", ['default = "mine"', 'generate = { kind = "password" }'])
+def test_an_app_s_own_default_or_generated_value_is_not_replaced_by_the_root_s(repo: Repository, key: str) -> None:
+    _add_workspace(repo, f"{_OWN}\n{key}", "shop")
+    assert reveal(repo.open("web").resolve_all(["KEY"])) != {"KEY": "shop"}
 
 
 def test_an_app_from_project_init_does_not_get_the_root_s_development_value_in_place_of_its_own(

@@ -259,15 +259,18 @@ class Manifest:
             return self._services_by_home[0].copy()
 
         home = self._find_home(variable)
-        # An entry that an app has from the time when it declared the variable must not hide the root's.
+        table = self.document["secrets"].get(variable, {})
         if self.members and len(self.declared_at(variable)) == 1:
-            return self._order_by_profile(services[home:])
-        if not self.document["secrets"].get(variable, {}).get("own"):
+            # A teammate still has the app's entry from before the declaration moved. Without a team, nobody else can
+            # have moved it, and the entry is the user's choice, such as one from `fw migrate`.
+            return self._order_by_profile(services[home:] if self.reads_team else services[home:][::-1])
+        if not table.get("own"):
             return self._services_by_home[home].copy()
 
         # The app's development value must not replace the root's value for production.
         ordered = self._order_by_profile(services[::-1])
-        if any(variable in table.variables for table in self.dotenvs):
+        has_other_value = table.get("generate") is not None or table.get("default") is not None
+        if not has_other_value and any(variable in dotenv.variables for dotenv in self.dotenvs):
             return ordered
         # `project init` writes `own` for an app that has a different value, which a teammate must still be asked for.
         return [service for service in ordered if service not in services[:home]]
