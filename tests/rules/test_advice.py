@@ -519,7 +519,9 @@ def test_an_error_mentions_an_unreadable_entry_only_once(snapshots):
 def test_check_at_a_monorepo_root_prints_manifest_lines_that_enable_an_apps_profile(snapshots, inherits):
     shell = open_shell(snapshots, "alone")
     shell.require_success(f"echo WEB_SECRET={NEW} > apps/web/.env.staging")
+    root_manifest = (shell.root / "factorywager.toml").read_text()
     shell.require_success("fw import apps/web/.env.staging")
+    (shell.root / "factorywager.toml").write_text(root_manifest)  # 1.8.5 declared the profile only in the app
     if not inherits:
         shell.require_success("sed -i /^inherits/d apps/web/factorywager.toml")
     report = shell.read_output("fw check --profile staging")
@@ -558,9 +560,12 @@ def test_team_push_reports_an_app_that_is_not_allowed(snapshots):
     shell = open_shell(snapshots, "team")
     shell.require_success("fw allow")
     shell.require_success(f"cd apps/web && {set_value('WEB_SECRET')}")
+    with (shell.root / "apps/web/factorywager.toml").open("a") as manifest:
+        manifest.write("[secrets.EXTRA]\nrequired = false\n")
     report = shell.read_output("fw team push --yes")
-    assert "apps/web: this project is not trusted yet" in report
-    assert "apps/web." in shell.read_output("fw allow")
+    assert "apps/web" in report
+    assert "review the manifest, then run `fw allow`" in report
+    shell.require_success("fw allow")
     shell.require_success("fw team push --yes")
 
 

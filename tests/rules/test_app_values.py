@@ -177,6 +177,45 @@ def test_an_app_s_values_yield_to_a_script_and_reach_neither_another_app_nor_a_n
     assert start("changed")["api"][0] == LIVE
 
 
+@pytest.mark.smoke
+def test_a_nested_run_at_the_root_does_not_keep_an_app_s_excluded_value(tmp_path):
+    user = _import(tmp_path)
+    _forget_files(user)
+    assert WEB not in user.fw("run -- fw run --except DB_PASSWORD -- env").text
+
+
+@pytest.mark.smoke
+def test_turborepo_is_said_to_lack_a_secret_only_where_no_preload_brings_it(tmp_path):
+    user = _import(tmp_path, has_turbo=True)
+    path = user.directory / "apps/web/.env"
+    path.write_text("".join(line for line in path.read_text().splitlines(True) if "DB_PASSWORD" not in line))
+    values, messages = _start(user, TURBO)
+    assert values == RIGHT
+    assert "does not get" not in messages
+    assert "does not get" not in user.fw("check").unwrapped
+    user.directory = path.parent
+    assert "Turborepo does not get DB_PASSWORD" in user.fw("check").unwrapped
+
+
+@pytest.mark.smoke
+def test_check_fails_while_a_copy_of_the_example_hides_an_app_s_own_value(tmp_path):
+    user = _import(tmp_path)
+    user.shell("cp apps/web/.env.example apps/web/.env")
+    assert "cd apps/web && fw setup DB_PASSWORD" in user.fw("check", status=3).unwrapped
+    user.shell("cd apps/web && fw setup DB_PASSWORD")
+    user.fw("check")
+    assert _start(user, NPM)[0] == RIGHT
+
+
+@pytest.mark.smoke
+def test_check_names_an_app_s_unshared_value_that_the_root_s_replaces_in_a_team(tmp_path):
+    user = _import(tmp_path)
+    user.fw("team init alice")
+    assert "own = true" not in user.fw("check").unwrapped
+    user.shell(f"cd apps/web; echo '{json.dumps({'SENTRY_TOKEN': LIVE})}' > k.json; fw migrate --all --keep k.json")
+    assert "SENTRY_TOKEN comes before your value in apps/web" in user.fw("check").unwrapped
+
+
 def test_an_app_without_dotenv_files_gets_its_secret_from_the_root_and_is_checked(tmp_path):
     user = _import(tmp_path)
     user.shell("cp -r apps/web apps/docs; cd apps/docs; rm .env*; sed -i s/web/docs/ package.json")

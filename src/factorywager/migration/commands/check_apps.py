@@ -9,10 +9,13 @@ from factorywager.cli.project import current
 from factorywager.cli.terminal.progress import make_step_progress
 from factorywager.errors import FactoryWagerError, NotFoundError
 from factorywager.flow.progress import Progress
+from factorywager.model import Ref
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
+from factorywager.project.dotenv.checks.hiding import find_hidden_values, is_users_choice
 from factorywager.project.dotenv.delivery.dry_run import try_delivery, try_workspace
-from factorywager.project.hints import format_project_command
+from factorywager.project.dotenv.inherited import find_app_layout
+from factorywager.project.hints import HintBuilder, format_project_command
 from factorywager.project.outcome import wipe_outcomes
 from factorywager.project.workspace import find_copy_error
 
@@ -72,16 +75,58 @@ def _check_app(session: Session, app: Resolver, warnings: list[str], *, offline:
     if offline:
         return
 
+    warnings += describe_ignored_entries(session, app)
     outcomes = session.run(app.predict_run(app.list_own_variables(current.project(session).manifest)))
     try:
         app.require(outcomes, is_for_run=False)
         if app.manifest.dotenvs and (conflict := session.run(try_delivery(app, outcomes, warnings))):
             raise conflict
+        _require_linked(session, app)
     except FactoryWagerError as error:
         error.hint = error.hint or f"run `{format_project_command(app, 'check')}` for details"
         raise
     finally:
         wipe_outcomes(outcomes)
+
+
+def _require_linked(session: Session, app: Resolver) -> None:
+    """Raise if a line that was copied from the example hides one of an app's stored values."""
+    layout = find_app_layout(app)
+    if layout is None:
+        return
+    names = [name for name in layout.table.variables if name not in app.environment]
+    hidden = session.run(find_hidden_values(app, names, ["sample"]))
+    if lacking := [line.variable for line in hidden if not is_users_choice(app, layout, line)]:
+        raise NotFoundError(
+            f"an empty or example line hides the stored {join_first(lacking)}",
+            hint=f"run `{HintBuilder(app.settings).format_command('setup', *lacking, project=app.project)}`",
+        )
+
+
+def describe_ignored_entries(session: Session, app: Resolver) -> list[str]:
+    """Return a warning for each of an app's entries that the root's value replaces, and that was never the team's."""
+    manifest = app.manifest
+    if not (manifest.members and manifest.reads_team):
+        return []
+    from factorywager.project.team.known_copies import list_never_copied
+
+    own_service = manifest.services[0]
+    refs = {
+        Ref(own_service, declaration.entry): name
+        for name, declaration in manifest.declarations.items()
+        if manifest.services_of(name)[0] != own_service and own_service in manifest.services_of(name)
+    }
+    try:
+        stored = {info.name for info in session.run(session.operations.list(own_service))} if refs else set()
+    except FactoryWagerError:  # not every store lists its entries
+        return []
+    never_copied = list_never_copied(session.operations.name, [ref for ref in refs if ref.name in stored])
+    folder = format_path(app.project.directory)
+    return [
+        f"the root's {name} comes before your value in {folder}; to use yours, declare it there with `own = true`"
+        for ref, name in refs.items()
+        if ref in never_copied
+    ]
 
 
 def _check_start_from_root(session: Session, errors: dict[str, list[FactoryWagerError]], warnings: list[str]) -> None:

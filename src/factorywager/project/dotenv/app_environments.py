@@ -43,6 +43,11 @@ def enable_apps(root: str, count: int) -> dict[str, str]:
     return {APPS_VARIABLE: json.dumps([root, count])}
 
 
+def list_app_variables(environment: Mapping[str, str]) -> list[str]:
+    """Return those of an environment's variables that `encode_apps` and `enable_apps` set."""
+    return [name for name in environment if name == APPS_VARIABLE or name.startswith(name_app_variable(""))]
+
+
 def list_entered_names(environment: Mapping[str, str]) -> list[str]:
     """Return the variables that the preload has set for an app, and that still have that value."""
     try:

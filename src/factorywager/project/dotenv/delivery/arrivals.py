@@ -173,6 +173,21 @@ def has_other_line(layout: DotenvLayout, name: str) -> bool:
     return any(is_within(file.path, layout.table.directory) for file in rivals)
 
 
+def is_preloaded(root: Resolver, layout: DotenvLayout) -> bool:
+    """Whether `fw run` in this project's folder gets the secrets that have no reference past Turborepo."""
+    if TURBO not in layout.table.loaders or not _runs_in_node(layout):
+        return False
+    if any(loader.ignores_environment for loader in layout.loaders) or not root.project.list_member_folders():
+        return False
+    if layout.table.directory != root.project.directory:
+        return is_within(layout.table.directory, root.project.directory)
+    from factorywager.project.survey.turbo_config import read_config
+
+    # A task such as `//#lint` runs at the root, which is no app's folder.
+    config = read_config(layout.table.directory)
+    return config is not None and not any(task.startswith("//#") for task in config.list_tasks())
+
+
 def _runs_in_node(layout: DotenvLayout) -> bool:
     """Whether only Node reads an app's variables, in the app's folder. Nx starts its tasks at the root."""
     if not layout.table.files:

@@ -15,6 +15,7 @@ from .routing import VariableRouter, is_for_deployment, misses_plain_variables
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
+    from factorywager.project.dotenv.checks.hiding import HidingKind
     from factorywager.project.dotenv.layout import DotenvFile
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.dotenv.syntax.lines import DotenvLine
@@ -139,7 +140,12 @@ class FolderDelivery:
         if unlinked_names or disabled_names:
             from factorywager.project.dotenv.checks.hiding import report_hidden_values
 
-            yield from report_hidden_values(resolver, layout, self._request, unlinked_names, ["sample", "unlinked"])
+            from .arrivals import is_preloaded
+
+            kinds: list[HidingKind] = ["sample"]
+            if not (self._request.is_for_run and is_preloaded(self._resolver, layout)):
+                kinds.append("unlinked")
+            yield from report_hidden_values(resolver, layout, self._request, unlinked_names, kinds)
             yield from report_hidden_values(resolver, layout, self._request, disabled_names, ["disabled"])
 
     def _deliver_file(
