@@ -94,6 +94,33 @@ def test_a_fixture_a_template_or_another_project_is_no_app(root: Path, folder: s
     assert len(find_apps(load(root), is_thorough=True)) == 2
 
 
+@pytest.mark.parametrize(("folder", "is_app"), [("libs/parser", False), ("parser", False), ("apps/parser", True)])
+def test_a_manifest_with_an_unrelated_service_is_an_app_only_beside_the_apps(
+    root: Path, folder: str, is_app: bool
+) -> None:
+    add_app(root, folder, 'service = "github.acme.parser"')
+    assert (str(root / folder) in find_apps(load(root), is_thorough=True)) == is_app
+
+
+def test_an_app_with_an_unrelated_service_is_found_when_moved_or_copied(root: Path) -> None:
+    add_app(root, "apps/api", 'service = "local.api"')
+    shutil.copytree(root / "apps/api", root / "tools/worker")
+    assert find_original(load(root / "tools/worker")) == str(root / "apps/api")
+    shutil.rmtree(root / "apps/api")
+    assert list_apps(root) == ["apps/web", "tools/worker"]
+
+
+def test_a_broken_template_is_no_app_after_an_app_was_deleted(root: Path) -> None:
+    add_app(root, "scaffold/service", "{{")
+    shutil.rmtree(root / "apps/api")
+    assert list_apps(root) == ["apps/web"]
+
+
+def test_a_fixture_with_the_service_of_an_app_is_no_copy(root: Path) -> None:
+    shutil.copytree(root / "apps/web", root / "tests/browser")
+    assert find_original(load(root / "tests/browser")) is None
+
+
 def test_a_renamed_app_with_a_broken_manifest_is_not_skipped(root: Path) -> None:
     move(root, "apps/api", "apps/backend")
     add_app(root, "apps/backend", "{{")
@@ -120,7 +147,9 @@ def test_an_ignored_folder_is_no_app(repository: Path) -> None:
 
 @pytest.mark.external
 def test_a_sparse_checkout_has_only_its_own_apps(repository: Path) -> None:
-    git(repository, "sparse-checkout", "set", "apps/web")
+    add_app(repository, "libs/parser", 'service = "github.acme.parser"')
+    commit(repository)
+    git(repository, "sparse-checkout", "set", "apps/web", "libs")
     assert list_apps(repository) == ["apps/web"]
 
 
@@ -141,6 +170,12 @@ def test_a_renamed_app_is_no_copy_but_its_copy_is(root: Path) -> None:
     assert find_original(load(root / "apps/backend")) is None
     shutil.copytree(root / "apps/backend", root / "apps/admin")
     assert find_original(load(root / "apps/admin")) == str(root / "apps/backend")
+
+
+@pytest.mark.parametrize(("keys", "is_copy"), [("", False), ('[dotenv]\nfiles = [".env"]', True)])
+def test_another_name_for_a_service_marks_a_copy_only_if_it_is_imported(root: Path, keys: str, is_copy: bool) -> None:
+    add_app(root, "apps/e2e", f'service = "web"\n{keys}')
+    assert (find_original(load(root / "apps/e2e")) is not None) == is_copy
 
 
 def test_two_listed_apps_share_a_service(root: Path) -> None:

@@ -1,9 +1,11 @@
 """Which folders are a workspace's apps, and which of them is a copy of another.
 
 ``members`` marks a workspace's root, and lists the apps that `fw import` has seen. Any other folder below the root
-that has a manifest is an app too, so renaming, moving, adding or deleting one needs no command.
+that has a manifest is an app too, unless it is a sample or another project. So renaming, moving, adding or deleting one
+needs no command.
 
-Being an app grants nothing: `ServiceGuard` and `Trust` judge each manifest by itself.
+Being an app grants nothing: `ServiceGuard` and `Trust` judge each manifest by itself, and `fw allow` at the root covers
+only the listed ones.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ if TYPE_CHECKING:
 # A manifest in such a folder is a fixture or a template.
 _SAMPLE_FOLDERS: Final = frozenset(
     {"test", "tests", "__tests__", "testdata", "fixtures", "__fixtures__", "example", "examples", "template",
-     "templates", "node_modules", "vendor"}
+     "templates", "sample", "samples", "node_modules", "vendor", "third_party", "third-party"}
 )  # fmt: skip
 
 
@@ -74,7 +76,7 @@ def find_copies(apps: Sequence[Project]) -> dict[str, str]:
     originals = {}
     for sharing in by_service.values():
         for app in sharing:
-            others = [other.directory for other in sharing if other.directory != app.directory]
+            others = [other.directory for other in sharing if _may_stem_from(app, other)]
             if others and _may_be_copy(app):
                 originals[app.directory] = others[0]
     return originals
@@ -84,7 +86,13 @@ def find_original(app: Project) -> str | None:
     """Return the folder of the app of which this one is a copy, if it is one; see `find_copies`."""
     if not _may_be_copy(app):
         return None
-    others = filter(None, map(app.load_folder, filter(has_manifest, find_apps(app))))
+    folders = find_apps(app)
+    if app.directory not in folders:
+        folders = find_apps(app, is_thorough=True)
+    # A fixture or an ignored folder may use an app's service: `fw import` would not separate it.
+    if app.directory not in folders:
+        return None
+    others = filter(None, map(app.load_folder, filter(has_manifest, folders)))
     return find_copies([*others, app]).get(app.directory)
 
 
@@ -96,7 +104,7 @@ def find_copy_error(app: Project) -> ConflictError | None:
     copy, other = (format_path(make_relative_path(folder, app.root)) for folder in (app.directory, original))
     return ConflictError(
         f"{copy} is a copy of {other}, and still uses that app's secrets",
-        hint="run `fw import` to give it its own secrets, with the same values",
+        hint="run `fw import` to give it its own secrets, with the same values; to share them, add it to `members`",
     )
 
 
@@ -112,6 +120,14 @@ def _may_be_copy(app: Project) -> bool:
     return parent is not None and app.manifest.service not in parent.manifest.document["services"]
 
 
+def _may_stem_from(app: Project, other: Project) -> bool:
+    """A manifest with another name and no imported files was written by hand, to use the other's service."""
+    if app.directory == other.directory:
+        return False
+    is_imported = any(table.directory == app.directory for table in app.manifest.dotenvs)
+    return is_imported or app.manifest.project == other.manifest.project
+
+
 def _is_app(project: Project, folder: str, missing: Collection[str]) -> bool:
     """Whether an unlisted folder with a manifest is an app."""
     listed = project.manifest.members
@@ -124,22 +140,56 @@ def _is_app(project: Project, folder: str, missing: Collection[str]) -> bool:
     app = project.load_folder(folder)
     # A broken manifest may be a template, and must not stop the others. A renamed app's has to be reported.
     if app is None:
-        return bool(missing)
+        return (_is_beside_app(project, folder) or _has_name_of(folder, missing)) and _has_lost_app(project, missing)
     # With `root = true`, or as another repository, a folder does not inherit the list.
     if set(listed).isdisjoint(app.manifest.members):
         return False
-    return folder not in map(identify_path, listed)
+    if folder in map(identify_path, listed):
+        return False
+    if _is_in_apps_folder(project, folder) or not _has_unrelated_service(app):
+        return True
+    # Nothing tells which service a moved app had.
+    return _has_lost_app(project, missing)
+
+
+def _has_unrelated_service(app: Project) -> bool:
+    """Whether a manifest names a service that was chosen for another project, as a vendored one does."""
+    service = app.manifest.service
+    if service == app.manifest.project:  # it names none
+        return False
+
+    parent = app.load_folder(os.path.dirname(app.directory))
+    above = () if parent is None else parent.manifest.document["services"]
+    if any(f"{service}.".startswith(f"{other}.") for other in above):
+        return False
+    listed = filter(None, map(app.load_folder, filter(has_manifest, app.manifest.members)))
+    return all(other.manifest.service != service for other in listed)
+
+
+def _has_lost_app(project: Project, missing: Collection[str]) -> bool:
+    """Whether a listed app may have moved, unlike one that a sparse checkout lacks."""
+    return bool(missing) and not list_sparse_folders(project.root).issuperset(missing)
 
 
 def _is_sample(project: Project, folder: str, missing: Collection[str]) -> bool:
-    parent, name = os.path.split(folder)
-    # Beside the listed apps, as in apps/templates, any name is an app's.
-    if parent != project.root and parent in map(os.path.dirname, project.manifest.members):
+    if _is_in_apps_folder(project, folder):
         return False
-    # A listed app has moved here.
-    if name in map(os.path.basename, missing):
+    if _has_name_of(folder, missing):
         return False
     return not _SAMPLE_FOLDERS.isdisjoint(make_relative_path(folder, project.root).split(os.sep))
+
+
+def _is_in_apps_folder(project: Project, folder: str) -> bool:
+    """Whether a folder is in one that is only for apps, where even apps/templates is one."""
+    return os.path.dirname(folder) != project.root and _is_beside_app(project, folder)
+
+
+def _is_beside_app(project: Project, folder: str) -> bool:
+    return os.path.dirname(folder) in map(os.path.dirname, project.manifest.members)
+
+
+def _has_name_of(folder: str, others: Collection[str]) -> bool:
+    return os.path.basename(folder) in map(os.path.basename, others)
 
 
 def _is_on_other_branch(project: Project, folder: str, unlisted: Sequence[str]) -> bool:
