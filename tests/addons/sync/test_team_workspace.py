@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 
 import pytest
@@ -66,6 +67,17 @@ def test_a_name_at_the_root_does_not_share_an_apps_personal_value(alice: Colleag
     done = alice.fw("team push API_TOKEN", status=NEEDS_ATTENTION)
     assert web.fw("get API_TOKEN --store team").text.strip() != NEW
     assert "`cd apps/web && fw team push API_TOKEN`" in done.unwrapped
+
+
+def test_a_personal_value_stays_personal_in_a_copy_of_its_app(alice: Colleague) -> None:
+    alice.fw("team push API_TOKEN")
+    web = enter(alice, "web")
+    answer(web, "set API_TOKEN", ("Value for", NEW), ("[y/n/mine]", "mine"))
+    shutil.copytree(web.directory, web.directory.with_name("admin"))
+    assert "apps/admin is a copy" in alice.fw("team push API_TOKEN", status=NEEDS_ATTENTION).unwrapped
+    alice.fw("import")
+    alice.fw("team push API_TOKEN", status=NEEDS_ATTENTION)
+    assert list_shared(alice) == {"api api-token", "web api-token"}
 
 
 def test_force_for_the_roots_secret_keeps_an_apps_value(alice: Colleague) -> None:

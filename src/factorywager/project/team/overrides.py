@@ -13,7 +13,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Literal, TypeAlias
 
 from factorywager.errors import StoreError
@@ -54,6 +54,14 @@ def is_override(store: str, own: Ref, team_modified: datetime, lineage: Sequence
 def has_choice(store: str, own: Ref) -> bool:
     """Whether the entry's value is one that the user has chosen to keep to themselves, whatever the team has now."""
     return os.path.exists(_locate_record(store, own, "choice"))
+
+
+def copy_choice(store: str, own: Ref, copy: Ref) -> bool:
+    """Let an entry's copy be personal if the entry is, although the team has no such entry. Return whether it is."""
+    is_chosen = has_choice(store, own)
+    if is_chosen:
+        record_override(store, copy, datetime.now(UTC), (), "choice")
+    return is_chosen
 
 
 def forget_choice(store: str, own: Ref) -> None:

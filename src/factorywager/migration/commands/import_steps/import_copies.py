@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from factorywager.cli.changes.team_changes import get_team_copy_updater
 from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.cli.results import Result
 from factorywager.cli.secrets.moving import EntryLocation, SourceEntry, copy_leak_records, write_entry_copy
@@ -30,6 +31,7 @@ from factorywager.project.location import is_within
 from factorywager.project.ownership.claims import claim_service
 from factorywager.project.ownership.owners import strip_profile
 from factorywager.project.team.file import list_team_entries
+from factorywager.project.team.overrides import copy_choice
 from factorywager.project.workspace import find_apps, find_copies
 from factorywager.stores.store import Options
 
@@ -160,6 +162,8 @@ def _carry_out(session: Session, migrations: Migrator, separations: Sequence[Sep
     session.new_services.update(plan.locate_copy(value).service for plan, value in copies)
 
     if not session.dry_run:
+        for separation, value in copies:
+            _keep_personal(session, separation, value)
         for separation in separations:
             for value in separation.list_unjournaled():
                 _write_directly(session, separation, value)
@@ -172,6 +176,13 @@ def _carry_out(session: Session, migrations: Migrator, separations: Sequence[Sep
     for separation in separations:
         claim_service(separation.app.directory, separation.service)
     return progresses
+
+
+def _keep_personal(session: Session, separation: Separation, value: CopiedValue) -> None:
+    """The copy of a personal value is marked before it exists, so that no interruption lets a push share it."""
+    copy, updater = separation.locate_copy(value), get_team_copy_updater(session)
+    if copy_choice(session.operations.name, value.ref, copy) and updater is not None:
+        updater.personal.add(copy)
 
 
 def _write_directly(session: Session, separation: Separation, value: CopiedValue) -> None:
