@@ -127,6 +127,39 @@ def test_project_init_lists_a_new_app(imported: Workspace, folder: str, is_app: 
     assert (folder in read_manifest(imported)["project"]["members"]) == is_app
 
 
+def test_allow_at_the_root_trusts_only_the_listed_apps(imported: Workspace) -> None:
+    source = '[sources.tool]\nkind = "command"\ncommand = ["echo", "made-up"]\n[secrets.TOOL_KEY]\nchain = ["tool"]\n'
+    write(imported, {"apps/new/factorywager.toml": f'[project]\nname = "new"\nmember = true\n{source}'})
+    write(imported, {"apps/api/factorywager.toml": read(imported, "apps/api/factorywager.toml") + source})
+    assert "run `cd apps/new && fw allow`" in fw("allow").unwrapped
+    assert "not allowed to run commands" in imported.fw_in("new", "get TOOL_KEY", status=4)
+    assert imported.fw_in("api", "get TOOL_KEY") == "made-up"
+
+
+@pytest.mark.external
+def test_allow_at_the_root_gives_an_unlisted_app_no_secrets_of_another_repository(tmp_path: Path) -> None:
+    alice = import_workspace(Colleague(tmp_path, "alice"), FILES)
+    other = enter(alice, "api")
+    other.directory = alice.home / "other"
+    write(other, {".env": f"OTHER_TOKEN={NEW}\n"})
+    other.git("init -q")
+    other.fw("import --yes .env")
+    write(alice, {"apps/other/factorywager.toml": read(other, "factorywager.toml")})
+    alice.fw("allow")
+    assert "another repository" in enter(alice, "other").fw("get OTHER_TOKEN", status=4).unwrapped
+
+
+def test_a_value_that_no_copy_would_stand_in_for_stops_the_separation(imported: Workspace) -> None:
+    fw("team init alice")
+    with Path("apps/web/factorywager.toml").open("a") as manifest:
+        manifest.write('[secrets.FAR_KEY]\nchain = ["team"]\n')
+    imported.fw_in("web", "set FAR_KEY --store team", NEW)
+    shutil.copytree("apps/web", "apps/admin")
+    before = imported.read_files(), list_entries()
+    assert "cannot copy FAR_KEY" in fw("import", status=12).unwrapped
+    assert (imported.read_files(), list_entries()) == before
+
+
 def test_a_copy_keeps_an_expiry_date(copied: Workspace) -> None:
     copied.fw_in("web", "set API_TOKEN --expires 30d", NEW)
     fw("import")

@@ -86,7 +86,7 @@ class WorkspacePlanner:
             push = format_command(session, "team push", secret.pair.name)
             return f"it is not shared yet; run `{push}`, or push at a terminal without --yes"
         if not Trust().is_allowed(secret.app):
-            allow = get_hint_builder(session).format_command("allow")
+            allow = get_hint_builder(session).format_command("allow", project=secret.app)
             return f"the app's manifest is not trusted yet; review it and run `{allow}`, or name the secret"
         return None
 

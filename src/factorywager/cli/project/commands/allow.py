@@ -2,7 +2,7 @@
 
 A trusted project can run the commands in its manifest, load variables into your shell, read files and secrets outside
 the project, and use your credentials with the servers that it lists. Review the manifest first. At a monorepo's root,
-this also trusts the manifests of the apps.
+this also trusts the manifests of the apps that `members` lists.
 
 Trust applies to the selected profile and the current contents of the manifest files. Run `fw allow` again after they
 change, for example after a `git pull`. Use `fw project deny` to withdraw it.
@@ -19,6 +19,7 @@ from __future__ import annotations
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
+from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.cli.options import DryRunOptions, ProjectOptions, flag
 from factorywager.cli.project import current
 from factorywager.cli.results import Result
@@ -47,25 +48,30 @@ def run(session: Session, options: Options) -> Result[TrustResult]:
     trust, project = Trust(), current.project(session)
     had_shell = trust.is_shell_allowed(project)
     shell = options.shell or had_shell
-    members = _list_members(session)
+    # The user has reviewed the root's manifest, which says nothing of an app that it does not list.
+    folders = project.list_member_folders()
+    listed = [folder for folder in folders if folder in project.manifest.members]
+    members = _open_apps(session, listed)
+    unlisted = _open_apps(session, [folder for folder in folders if folder not in listed])
     changed = shell != had_shell or not all(map(trust.is_allowed, [*members, project]))
-    sharing = _share_services(session, project)
+    sharing = _share_services(session, project, listed)
     if not options.dry_run:
         for trusted in [*members, project]:
             trust.allow(trusted, shell=shell)
-    notes = [*sharing, _describe_loading(project, shell=shell)]
+    skipped = [_describe_unlisted(session, app) for app in unlisted if not trust.is_allowed(app)]
+    notes = [*skipped, *sharing, _describe_loading(project, shell=shell)]
     if members:
         apps = join_first([format_path(member.directory) for member in members])
         notes.insert(0, f"That includes the manifests in {apps}.")
     return build_trust_result(session, options, allowed=True, changed=changed or bool(sharing), notes=notes)
 
 
-def _share_services(session: Session, project: Project) -> list[str]:
+def _share_services(session: Session, project: Project, folders: Sequence[str]) -> list[str]:
     """Share the services of other repositories with this project and its apps, and return a note for each."""
     from factorywager.project.ownership.claims import describe_owner, share_service
 
     projects = [project]
-    for folder in project.list_member_folders():
+    for folder in folders:
         with suppress(FactoryWagerError):  # a command that needs a broken manifest reports it
             projects.append(current.load_project(session, (), folder))
     guards = [current.add_guard(session, guarded) for guarded in projects]
@@ -81,14 +87,19 @@ def _share_services(session: Session, project: Project) -> list[str]:
     ]
 
 
-def _list_members(session: Session) -> list[Project]:
-    """The apps of a monorepo, whose variables `run` passes too."""
+def _open_apps(session: Session, folders: Sequence[str]) -> list[Project]:
+    """The apps in these folders, in the profiles that `run` passes."""
     members = []
-    for folder in current.project(session).list_member_folders():
+    for folder in folders:
         # A command that needs a broken manifest reports it.
         with suppress(FactoryWagerError), closing(current.resolver(session).open_directory(folder, None)) as member:
             members.append(member.project)
     return members
+
+
+def _describe_unlisted(session: Session, app: Project) -> str:
+    allow = get_hint_builder(session).format_command("allow", project=app)
+    return f"`members` does not list {format_path(app.directory)}. To trust its manifest too, run `{allow}`."
 
 
 def _describe_loading(project: Project, *, shell: bool) -> str:
