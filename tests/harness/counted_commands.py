@@ -1,6 +1,7 @@
 """`count_command`: runs a command in this process and counts its work, which is the same on every machine.
 
 `install_counters` changes the library for good, so use it in a process of its own.
+``python -m harness.counted_commands FILE ARGUMENTS`` writes the counts of one command to a file.
 """
 
 from __future__ import annotations
@@ -8,9 +9,12 @@ from __future__ import annotations
 import cProfile
 import functools
 import inspect
+import json
 import math
+import sys
 from collections import Counter
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
@@ -82,3 +86,7 @@ def count_command(arguments: list[str]) -> dict[str, Any]:
             path = code.co_filename[len(OURS) + 1 :]
             functions[f"{path}:{code.co_firstlineno} {code.co_qualname}"] += entry.callcount
     return {"status": status, "work": dict(_work), "functions": functions}
+
+
+if __name__ == "__main__":
+    Path(sys.argv[1]).write_text(json.dumps(count_command(sys.argv[2:])))

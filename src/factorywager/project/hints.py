@@ -10,7 +10,9 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from copy import copy
 from functools import cached_property
+from itertools import tee
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.errors import FactoryWagerError, NotFoundError
@@ -106,7 +108,7 @@ class HintBuilder:
             return None
         if self._here is None or self._has_service_variable:
             return EntryName(ref.name, None, is_variable=False) if ref.service == self._plain_service else None
-        for project in self._iterate_projects():
+        for project in copy(self._project_sequence):
             variable, stronger = self._map_variables(project, store).get(ref, (None, []))
             if variable is not None and not any(self._has_entry(store, other) for other in stronger):
                 return EntryName(variable, project, is_variable=True)
@@ -151,6 +153,11 @@ class HintBuilder:
             return find_folder_service(directory) or self._shell_settings.service
         return None
 
+    @cached_property
+    def _project_sequence(self) -> Iterator[Project]:
+        """Each copy of it starts at the first project, and the workspace is searched only once for all."""
+        return tee(self._iterate_projects(), 1)[0]
+
     def _iterate_projects(self) -> Iterator[Project]:
         """Yield this folder's project in each profile, then those of the folders above it and of their apps."""
         assert self._here is not None
@@ -163,7 +170,9 @@ class HintBuilder:
             yield from filter(None, (self._load_project(directory, selection) for selection in selections))
             if not self._may_change_folder:
                 return
-            directories += [member for member in default.list_apps() if member not in directories]
+            # Every app has the same apps, unless it lists more of its own.
+            members = default.list_apps() if directory is None else default.list_member_folders()
+            directories += [member for member in members if member not in directories]
 
     def _load_project(self, directory: str | None, profiles: Sequence[str]) -> Project | None:
         key = (directory, tuple(profiles))

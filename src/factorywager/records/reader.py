@@ -172,19 +172,12 @@ class JournalReader(Generic[Item]):
 
     def list_names(self, identity: str) -> Flow[list[str]]:
         """Return the names of one run's records. The caller must hold the writer's lock."""
-        prefix = f"{identity}/"
-        no_names: Sequence[str] = ()
-        names = yield from self.vault.access.read(
-            lambda entries: entries.list_names(JOURNAL_SERVICE, prefix), self.terms(), no_names
-        )
+        names = yield from self._list_prefixed(f"{identity}/")
         return [*names, JOURNAL_PREFIX + identity]
 
     def find_latest_identity(self) -> Flow[str]:
         """Return the ID of the latest run; empty if there is none. The caller must hold the writer's lock."""
-        no_names: Sequence[str] = ()
-        names = yield from self.vault.access.read(
-            lambda entries: entries.list_names(JOURNAL_SERVICE, JOURNAL_PREFIX), self.terms(), no_names
-        )
+        names = yield from self._list_prefixed(JOURNAL_PREFIX)
         return max(names, default="").removeprefix(JOURNAL_PREFIX)
 
     def read_journals(self, names: Iterable[str]) -> Flow[list[Journal[Item]]]:
@@ -275,8 +268,7 @@ class JournalReader(Generic[Item]):
         """
         yield from self.locate()
         with self._explain_errors():
-            infos = yield from self._source.list(JOURNAL_SERVICE, self.terms())
-            legacy = [info.name for info in infos if info.name.startswith(PREVIOUS_FINGERPRINT_KEY_REF.name)]
+            legacy = yield from self._list_prefixed(PREVIOUS_FINGERPRINT_KEY_REF.name)
             records = yield from self._source.get_many(
                 JOURNAL_SERVICE, [FINGERPRINT_KEY_REF.name, _FORMAT_REF.name, *legacy], self.terms()
             )
@@ -324,6 +316,18 @@ class JournalReader(Generic[Item]):
     def close(self) -> None:
         """Close the records' vault; it opens again when it is next used."""
         self.vault.close()
+
+    def _list_prefixed(self, prefix: str) -> Flow[Sequence[str]]:
+        """Return the sorted names of the records that begin with a prefix."""
+        if self._source is not self.vault:
+            infos = yield from self._source.list(JOURNAL_SERVICE, self.terms())
+            return [info.name for info in infos if info.name.startswith(prefix)]
+        no_names: list[str] = []
+        return (
+            yield from self.vault.access.read(
+                lambda entries: sorted(entries.list_names(JOURNAL_SERVICE, prefix)), self.terms(), no_names
+            )
+        )
 
     def _decrypt(self, journal: Journal[Item], name: str, value: Secret) -> Flow[Secret]:
         if not is_protected(value) or not (protected := (yield from self.read_protected(journal))):

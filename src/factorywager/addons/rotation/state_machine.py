@@ -14,6 +14,7 @@ from factorywager.errors import (
     TooLongError,
 )
 from factorywager.flow import Flow
+from factorywager.flow.joining import run_joined
 from factorywager.matching.logins import apply_secret_change
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
@@ -389,8 +390,11 @@ class RotationMachine:
             written = ", ".join(self.rotated.names)
             raise self._error(PlatformError, f"the store did not return what was written: {written}")
         if self._mirror is not None:
-            for ref, (before, after) in (yield from self._list_values(new, back=back)).items():
-                yield from self._mirror.update(ref, [before, overwritten.get(ref, before)], after)
+            values = yield from self._list_values(new, back=back)
+            yield from run_joined(
+                self._mirror.update(ref, [before, overwritten.get(ref, before)], after)
+                for ref, (before, after) in values.items()
+            )
 
     def _check_unchanged(self, new: Secret) -> Flow[None]:
         """Check the entries before the target is changed: it may accept a value that only an entry has by now.

@@ -12,6 +12,7 @@ Start at `syncer`.
 `record.AppliedChange`    the journal record of one change, so that it can be undone
 `record.SyncAttempt`      marks a sync in progress, so that one killed before any change is noticed
 `syncer.Syncer`           plans, applies and undoes, under one lock
+`batch.SyncBatch`         applies the changes of many remotes together, as for a workspace's apps
 `execution.PlanExecutor`  makes the changes of a plan, and records what is in sync
 `undo`                    restores the entries that a sync has changed
 ========================  =========================================================================

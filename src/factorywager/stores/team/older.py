@@ -41,7 +41,9 @@ def locate_newer_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) ->
     """For the same entries, return the branch that has the newest version, if any does."""
     opened = yield from access.read(terms)
     contents = opened.contents
-    newest = (yield from access.load_record(terms)).find_newest(contents)
+    refs = list(refs)
+    record = yield from access.load_record(terms)
+    newest = record.find_newest(contents, services={ref.service for ref in refs})
     missing = {ref: newest[ref].identity for ref in refs if ref in newest and not has_line(contents, newest[ref])}
     absent = missing.keys() - contents.lines.keys()
     if absent and opened.list_damage():  # they may be on the damaged lines, which reading them reports
