@@ -10,9 +10,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from copy import copy
 from functools import cached_property
-from itertools import tee
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.errors import FactoryWagerError, NotFoundError
@@ -68,6 +66,7 @@ class HintBuilder:
         self._shell_settings = Settings.current()
         self._has_service_variable = self._shell_settings.find(SERVICE)[1] != "default"  # which turns projects off
         self._projects: dict[tuple[str | None, tuple[str, ...]], Project | None] = {}
+        self._searches: dict[str | None, tuple[Iterator[Project], dict[str, list[Project]]]] = {}
         self._variables: dict[tuple[str, str, str | None], dict[Ref, tuple[str, list[Ref]]]] = {}
 
     def format_entry_command(self, command: str, ref: Ref, *arguments: str, store: str | None = None) -> str:
@@ -108,7 +107,7 @@ class HintBuilder:
             return None
         if self._here is None or self._has_service_variable:
             return EntryName(ref.name, None, is_variable=False) if ref.service == self._plain_service else None
-        for project in copy(self._project_sequence):
+        for project in self._iterate_candidates(ref.service, store):
             variable, stronger = self._map_variables(project, store).get(ref, (None, []))
             if variable is not None and not any(self._has_entry(store, other) for other in stronger):
                 return EntryName(variable, project, is_variable=True)
@@ -153,10 +152,16 @@ class HintBuilder:
             return find_folder_service(directory) or self._shell_settings.service
         return None
 
-    @cached_property
-    def _project_sequence(self) -> Iterator[Project]:
-        """Each copy of it starts at the first project, and the workspace is searched only once for all."""
-        return tee(self._iterate_projects(), 1)[0]
+    def _iterate_candidates(self, service: str, store: str | None) -> Iterator[Project]:
+        """Yield those of `_iterate_projects` in which a name may lead to a service. Each is examined only once."""
+        unread, by_service = self._searches.setdefault(store, (self._iterate_projects(), {}))
+        yield from by_service.get(service, ())
+        for project in unread:
+            services = {project.manifest.services[0], *(ref.service for ref in self._map_variables(project, store))}
+            for reached in services:
+                by_service.setdefault(reached, []).append(project)
+            if service in services:
+                yield project
 
     def _iterate_projects(self) -> Iterator[Project]:
         """Yield this folder's project in each profile, then those of the folders above it and of their apps."""

@@ -27,7 +27,7 @@ def test_rotate_due_skips_a_passphrase_protected_secret_and_rotates_an_unprotect
     ref = store("session-key", "original")
     date = SimpleNamespace(at=datetime(2020, 1, 1, tzinfo=UTC))
     plan = ScheduledRotation("SESSION_KEY", ref, RotationTask(ref, "generated", {}), date, person=None, window=None)
-    monkeypatch.setattr(due, "_load_plans", lambda _: [plan])
+    monkeypatch.setattr(due, "load_plans", lambda _: ([plan], 0))
     monkeypatch.setattr(due, "_is_protected", lambda *_: is_protected)
     fw("rotate --due --service", ref.service, status=22 if is_protected else 0)
     assert (stored(ref) == "original") is is_protected
@@ -44,7 +44,7 @@ def test_rotate_due_unlocks_a_protected_secret_only_at_a_terminal_and_if_it_can_
     date = SimpleNamespace(at=datetime(2020, 1, 1, tzinfo=UTC))
     plan = ScheduledRotation("SESSION_KEY", ref, RotationTask(ref, "generated", {}), date, person=person, window=None)
     allowed = []
-    monkeypatch.setattr(due, "_load_plans", lambda _: [plan])
+    monkeypatch.setattr(due, "load_plans", lambda _: ([plan], 0))
     monkeypatch.setattr(due, "_is_protected", lambda *_: True)
     monkeypatch.setattr(Session, "can_prompt_at_terminal", has_terminal)
     monkeypatch.setattr(Session, "allow_protected", lambda _, refs=(): allowed.extend(refs))

@@ -218,3 +218,25 @@ def test_a_personal_value_does_not_hide_the_teams_from_a_rotation(alice: Colleag
     api.fw(f"{ROTATE} --store team")
     assert read_all(alice, options="--store team") == read_all(alice, ("api",)) != {OLD}
     assert read_all(alice, ("worker",)) == {OTHER}
+
+
+def schedule(user: Colleague, app: str) -> None:
+    """Make an app's signing key due."""
+    manifest = user.directory / "apps" / app / "factorywager.toml"
+    policy = 'JWT_SECRET = { rotate = { driver = "generated" }, expires = 2020-01-01 }'
+    manifest.write_text(manifest.read_text().replace("JWT_SECRET = {}", policy))
+
+
+def test_the_schedule_at_the_root_covers_the_apps(alice: Colleague) -> None:
+    for app in APPS:
+        schedule(alice, app)
+    assert "apps/worker: JWT_SECRET" in alice.fw("rotate --plan").text
+    assert len(alice.fw("rotate --due --json").json()["rotations"]) == 1
+    assert len(read_all(alice) - {OLD}) == len(read_all(alice)) == 1
+
+
+def test_a_broken_app_fails_the_schedule_but_does_not_stop_it(alice: Colleague) -> None:
+    schedule(alice, "worker")
+    (alice.directory / "apps/api/factorywager.toml").write_text("[project\n")
+    assert "skipped apps/api" in alice.fw("rotate --due", status=22).err
+    assert read_all(alice, ("worker",)) != {OLD}

@@ -41,6 +41,7 @@ class ScheduledRotation(NamedTuple):
         person: why it needs a person, as a clause; ``None`` if it does not.
         window: when it may be rotated, if that is limited.
         is_inherited, is_untrusted: the reasons for which not even a person can rotate it now.
+        app: the folder of its app, as messages show it, if that is below the command's folder.
     """
 
     variable: str
@@ -51,6 +52,12 @@ class ScheduledRotation(NamedTuple):
     window: str | None
     is_inherited: bool = False
     is_untrusted: bool = False
+    app: str | None = None
+
+    @property
+    def label(self) -> str:
+        """Its name for the user: ``API_KEY``, or ``apps/web: API_KEY``."""
+        return self.variable if self.app is None else f"{self.app}: {self.variable}"
 
     def require_task(self, resolver: Resolver) -> RotationTask | None:
         """Return the task, for a user who asks for the rotation now.
@@ -114,8 +121,9 @@ def plan_rotations(
     plans = []
     for name, outcome in present.items():
         declaration = outcome.declaration
-        is_scheduled = declaration.rotate is not None or declaration.on_leak == "due" or has_policy(declaration)
-        ref = (yield from _find_entry(resolver, declaration)) if is_scheduled or names is not None else None
+        ref = (
+            (yield from _find_entry(resolver, declaration)) if is_scheduled(declaration) or names is not None else None
+        )
         if ref is None:
             continue
 
@@ -126,6 +134,11 @@ def plan_rotations(
             planned = planned._replace(due=due, task=task and task._replace(leaked=True), window=None)
         plans.append(planned)
     return plans
+
+
+def is_scheduled(declaration: Declaration) -> bool:
+    """Whether a variable has a policy or a driver."""
+    return declaration.rotate is not None or declaration.on_leak == "due" or has_policy(declaration)
 
 
 def plan_entry(

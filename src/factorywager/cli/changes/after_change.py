@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from factorywager.cli.entries import naming
 from factorywager.cli.project import current
+from factorywager.cli.terminal.progress import track_steps
 from factorywager.errors import FactoryWagerError
 from factorywager.model.plurals import join_first
 from factorywager.model.settings import Settings
@@ -66,7 +67,7 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
     for (store, ref), is_deleted in changes.items():
         if store == session.store:
             by_service.setdefault(ref.service, {})[ref] = is_deleted
-    for service, entries in by_service.items():
+    for service, entries in track_steps(session.output, "checking the apps", by_service.items()):
         project = _reload_project(session, service)
         deleted = [ref for ref, is_deleted in entries.items() if is_deleted]
         written = [ref for ref, is_deleted in entries.items() if not is_deleted]

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import time
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from factorywager.flow.progress import Progress, search_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Collection, Iterator
 
     from factorywager.cli.output import Output
+
+T = TypeVar("T")
 
 _INITIAL_DELAY: Final = 0.5  # seconds; work that takes less shows no progress
 
@@ -65,6 +67,14 @@ def show_search_progress(output: Output) -> Iterator[None]:
 def make_step_progress(output: Output) -> ProgressLine:
     """The line of work with a known number of steps; a single step shows none."""
     return ProgressLine(output, _format_count, every=0.1)
+
+
+def track_steps(output: Output, what: str, steps: Collection[T]) -> Iterator[T]:
+    """Yield the steps, and show `make_step_progress` meanwhile."""
+    with make_step_progress(output) as show_progress:
+        for done, step in enumerate(steps):
+            show_progress(Progress(what, done, len(steps)))
+            yield step
 
 
 def _format_count(progress: Progress) -> str | None:

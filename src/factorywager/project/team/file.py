@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ConflictError, FactoryWagerError
@@ -71,10 +71,12 @@ class TeamFileIndex:
         entries = (names for file in files for names in file.lines if is_entry(names) and file.current_lines(names, ""))
         return [Ref(*names) for names in dict.fromkeys(entries)]
 
-    def list_deleted(self) -> set[Ref]:
-        """Return the entries that the team once had, and has no longer."""
-        lines = (names for file in self._files.values() if file is not None for names in file.lines)
-        return {Ref(*names) for names in lines if is_entry(names)}.difference(self.list_entries())
+    def list_deleted(self, services: Container[str] | None = None) -> set[Ref]:
+        """Return the entries that the team once had, and has no longer; by default, in all services."""
+        files = [file for file in self._files.values() if file is not None]
+        wanted = (names for file in files for names in file.lines if services is None or names[0] in services)
+        refs = {Ref(*names) for names in wanted if is_entry(names)}
+        return {ref for ref in refs if not any(file.current_lines(ref, "") for file in files)}
 
 
 def _read_contents(path: str) -> TeamFileContents | None:
@@ -114,4 +116,4 @@ def list_deleted_entries(project: Project) -> list[Ref]:
     """Return the entries that the team has renamed or deleted, in any profile of a project."""
     bases = project.manifest.document["services"]
     services = {*bases, *(f"{base}/{profile}" for base in bases for profile in project.profiles)}
-    return [ref for ref in TeamFileIndex(project.locate_team_file()).list_deleted() if ref.service in services]
+    return list(TeamFileIndex(project.locate_team_file()).list_deleted(services))

@@ -21,14 +21,12 @@ from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.cli.times import format_iso, format_local
 from factorywager.errors import FactoryWagerError, NotFoundError
 from factorywager.model import Ref
-from factorywager.operations.leaks import list_leaks
 from factorywager.project.hints import format_project_command
 from factorywager.project.manifest.policy import has_policy
-from factorywager.project.team.file import find_in_team_file
-from factorywager.project.trust import Trust
 from factorywager.records.journal import Journal, Stage
 
-from .app_entries import add_app_entries
+from .app_entries import add_app_entries, list_app_services
+from .due_plans import load_plans
 from .host_question import HostQuestion
 from .report import build_rotations_result, describe_rotation, warn_of_copies
 
@@ -65,10 +63,10 @@ class _DueWork(NamedTuple):
 
 def show_plan(session: Session) -> Result[RotationsShown]:
     """Show the policies of the project's values, and their dates."""
-    plans = _load_plans(session)
+    plans, status = load_plans(session)
     rows = [
         (
-            plan.variable,
+            plan.label,
             str(plan.ref),
             "-" if plan.task is None else plan.task.driver,
             format_local(plan.due and plan.due.at),
@@ -98,6 +96,7 @@ def show_plan(session: Session) -> Result[RotationsShown]:
         lambda: cast("RotationsShown", document),
         table=Table(("VARIABLE", "SECRET", "DRIVER", "DUE", "NEEDS ATTENTION"), rows, ("SECRET",)) if rows else None,
         note=() if rows else "No secret in this project has a rotation schedule or driver.",
+        status=status,
     )
 
 
@@ -106,8 +105,9 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
 
     Values that need a person are left as they are, and reported by the exit status.
     """
-    plans = _load_plans(session)
-    services = {*session.services, session.shared_service, *(plan.ref.service for plan in plans)}
+    plans, status = load_plans(session)
+    services = {*session.services, *list_app_services(session), session.shared_service}
+    services.update(plan.ref.service for plan in plans)
     journals = [journal for journal in session.run(rotations.journals()) if journal.is_unfinished]
     unfinished = [journal for journal in journals if journal.items[0].changes_any(services)]
     _warn_of_other_profiles(session, services, [journal.items[0] for journal in journals])
@@ -123,8 +123,8 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
         work = _postpone_protected(session, due, unfinished)
 
     if dry_run:
-        return _preview_work(session, rotations, work)
-    return _perform_work(session, rotations, work, leaked)
+        return _preview_work(session, rotations, work, status)
+    return _perform_work(session, rotations, work, leaked, status)
 
 
 def _select_due(
@@ -150,22 +150,22 @@ def _postpone_protected(
     return _DueWork(flagged, resumable, skipped)
 
 
-def _preview_work(session: Session, rotations: Rotations, work: _DueWork) -> Result[RotationsShown]:
+def _preview_work(session: Session, rotations: Rotations, work: _DueWork, status: int) -> Result[RotationsShown]:
     labels = [label_secret(session, journal.items[0].ref) for journal in work.resumable]
     notes = [f"Would resume the rotation of {label}." for label in labels]
-    notes += [f"Would rotate {plan.variable}." for plan in work.due if plan.person is None]
+    notes += [f"Would rotate {plan.label}." for plan in work.due if plan.person is None]
 
     report_hosts(session, [(journal, rotations) for journal in work.resumable])
     for _, task in work.list_automatic():
         session.run(rotations.preview_hosts(task))
 
-    status = _warn_needs_attention(session, work.due, work.skipped)
+    status = _warn_needs_attention(session, work.due, work.skipped) or status
     note = notes or f"{work.explain_idle_run()}; nothing would change."
     return build_rotations_result(session, [], note, status=status)
 
 
 def _perform_work(
-    session: Session, rotations: Rotations, work: _DueWork, leaked: Collection[Ref]
+    session: Session, rotations: Rotations, work: _DueWork, leaked: Collection[Ref], status: int
 ) -> Result[RotationsShown]:
     """Resume, then rotate. A value that fails does not stop the others."""
     resumed, failure = _resume_each(session, [(journal, rotations) for journal in work.resumable], ended=leaked)
@@ -181,7 +181,7 @@ def _perform_work(
             started.append(session.run(rotations.rotate(task)))
         except HostInUseError:
             # An account with only one password keeps it while a host may use it.
-            notes.append(f"{plan.variable} was not rotated.")
+            notes.append(f"{plan.label} was not rotated.")
         except FactoryWagerError as error:
             failure = _keep_latest_error(session, failure, error)
         else:
@@ -196,7 +196,7 @@ def _perform_work(
     report_hosts(session, overdue)
 
     awaiting_push = [journal for journal in resumed if journal.items[0].ref in session.get_cached(HostQuestion).waiting]
-    status = _warn_needs_attention(session, work.due, work.skipped)
+    status = _warn_needs_attention(session, work.due, work.skipped) or status
     note = notes or f"{work.explain_idle_run()}."
     return build_rotations_result(session, [*started, *awaiting_push], note, status=status, failure=failure)
 
@@ -241,24 +241,6 @@ def _resume_each(
         except FactoryWagerError as error:
             failure = _keep_latest_error(session, failure, error)
     return done, failure
-
-
-def _load_plans(session: Session) -> list[ScheduledRotation]:
-    try:
-        project = current.project(session)
-    except NotFoundError:
-        return []
-
-    leaks = session.run(list_leaks(session.operations))
-    plans = session.run(planned(current.resolver(session), lambda: Trust().is_allowed(project), leaks=leaks))
-    if project.manifest.reads_team and session.store != "team":
-        declared, here = project.manifest.declarations, {plan.variable for plan in plans}
-        others = [name for name, declaration in declared.items() if name not in here and has_policy(declaration)]
-        if shared := find_in_team_file(project.manifest, others):
-            session.output.warning(
-                f"skipped {', '.join(shared)} (stored in the team file); run this command again with `--store team`"
-            )
-    return plans
 
 
 def _warn_of_other_profiles(
@@ -316,7 +298,7 @@ def _warn_needs_attention(
     """Report the values that need a person; returns the exit status."""
     waiting = [plan for plan in wanted if plan.person is not None]
     for plan in waiting:
-        session.output.warning(f"{plan.variable} is due for rotation and needs attention: {plan.person}")
+        session.output.warning(f"{plan.label} is due for rotation and needs attention: {plan.person}")
     for rotated in (journal.items[0] for journal in skipped):
         session.output.warning(
             f"{label_secret(session, rotated.ref)} is protected, so its rotation was not resumed; run "

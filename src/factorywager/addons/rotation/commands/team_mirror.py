@@ -11,6 +11,7 @@ from factorywager.cli.changes.team_changes import get_team_copy_updater
 from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.entries.naming import find_project
+from factorywager.cli.terminal.progress import track_steps
 from factorywager.errors import CanceledError, ConflictError, FactoryWagerError
 from factorywager.model import Ref, Secret
 from factorywager.model.operation import Verb
@@ -92,7 +93,8 @@ class TeamMirror:
         self._is_exposed = is_exposed
 
     def prepare(self, refs: Sequence[Ref]) -> Flow[dict[Ref, Secret]]:
-        pairs = [located for located in map(self._find_pair, refs) if located is not None]
+        tracked = track_steps(self._session.output, "comparing with the team file", refs)
+        pairs = [located for located in map(self._find_pair, tracked) if located is not None]
         yield from self._check_team_file(refs if self._in_team else [pair.team for _, pair in pairs])
         unwritten: dict[Ref, Secret] = {}
         yield from self._check_no_other_rotation(pairs)
