@@ -53,9 +53,9 @@ def test_rotate_due_unlocks_a_protected_secret_only_at_a_terminal_and_if_it_can_
 
 
 def test_rotate_due_does_not_resume_the_rotation_of_a_passphrase_protected_secret(monkeypatch):
-    plain = SimpleNamespace(items=[SimpleNamespace(service="shop", names=["plain"])])
-    protected = SimpleNamespace(items=[SimpleNamespace(service="shop", names=["protected"])])
-    monkeypatch.setattr(due, "_is_protected", lambda session, service, names: "protected" in names)
+    plain = SimpleNamespace(items=[SimpleNamespace(refs=["plain"])])
+    protected = SimpleNamespace(items=[SimpleNamespace(refs=["protected"])])
+    monkeypatch.setattr(due, "_is_protected", lambda session, refs: "protected" in refs)
     work = due._postpone_protected(None, [], [plain, protected])
     assert (work.resumable, work.skipped) == ([plain], [protected])
 

@@ -40,7 +40,8 @@ class SyncBatch:
             try:
                 yield from self._apply_round(syncers, now)
             except (FactoryWagerError, OSError) as error:
-                self._outcomes = dict.fromkeys(syncers, _translate(error)) | self._outcomes
+                for syncer in syncers:
+                    self._outcomes.setdefault(syncer, _translate(error))
         return self._outcomes
 
     def _apply_round(self, syncers: Sequence[Syncer], now: int) -> Flow[None]:
