@@ -97,3 +97,12 @@ def test_import_moves_a_dollar_behind_a_reference_for_adonis(command: CommandLin
     (command.directory / ".env.test").write_text("API_TOKEN=test\n")
     command.fw("import")
     assert command.fw("get API_TOKEN").text == "Zt5Mv8$Qa1Kd4Xw7\n"
+
+
+@pytest.mark.parametrize(
+    ("script", "is_preloaded"), [("dotenv run -- node a.js", True), ("dotenv -- node a.js", False)]
+)
+def test_the_program_of_dotenv_18_gets_the_preload_if_it_was_recorded_as_dotenv_cli(shop, script, is_preloaded) -> None:
+    files = {".env": "KEY=dev # reference", "package.json": f'{{"scripts": {{"dev": "{script}"}}}}'}
+    shop.add(files | TEST_FILE, "dotenv-cli")
+    assert ("NODE_OPTIONS" in shop.deliver("npm run dev").variables) == is_preloaded

@@ -76,8 +76,11 @@ def _identify_tool(name: str, table: DotenvTable, top: str) -> str:
     package = read_text(os.path.join(table.directory, "package.json"))
     if name == "dotenv-expand":
         return "adonis" if '"@adonisjs/core"' in package else name
-    has_only_prisma = "prisma" in package and not re.search(r"dotenv-cli|@fastify/env|\bdotenv -", package)
-    return "prisma" if has_only_prisma else name
+    if re.search(r"dotenv-cli|@fastify/env|\bdotenv -", package):
+        return name
+    if "dotenv run" in package:  # the program of dotenv 18
+        return "dotenv-override" if "--override" in package else "dotenv"
+    return "prisma" if "prisma" in package else name
 
 
 def _list_scripts(directory: str, top: str) -> Iterator[str]:
