@@ -139,7 +139,7 @@ def test_check_accepts_a_value_that_no_loader_expands(ada, shop, line, keys):
         ({".env": "KEY= # reference"}, "dotenv-values", {}, None),
         ({".env": "PORT=1"}, "python-dotenv-override", {}, None),
         ({".env": "PORT=1"}, "docker-env-file", {}, None),
-        ({}, "dotenv-values", {}, None),
+        ({}, "dotenv-values", {}, "unlinked"),
         ({".env": "KEY="}, PYTHON, {}, "sample"),
         ({".env": "KEY=typed"}, PYTHON, {}, "typed"),
         ({".env": f"# {LINK}"}, PYTHON, {}, "disabled"),
