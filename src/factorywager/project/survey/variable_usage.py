@@ -69,18 +69,18 @@ def find_env_reads(
     paths.sort(key=lambda path: os.path.dirname(path).split(os.sep))
 
     seen: set[tuple[str, str]] = set()  # several Compose files may include the same one
-    for count, found in enumerate(paths, 1):
+    for count, listed_path in enumerate(paths, 1):
         progress(Progress("scanning source code", count))
-        project = projects[os.path.dirname(found)]
-        for path in (found, *_list_included(found)):
+        project = projects[os.path.dirname(listed_path)]
+        for path in (listed_path, *_list_included(listed_path)):
             if (path, project) in seen:
                 continue
-            if path != found or has_standard_name(path):
+            if path != listed_path or has_standard_name(path):
                 seen.add((path, project))
 
             relative = make_relative_path(path, directory)
             try:
-                for read in find_reads_in_file(path, is_included=path != found):
+                for read in find_reads_in_file(path, is_included=path != listed_path):
                     yield LocatedRead(relative, read, project)
             except CorruptError as error:
                 skip(relative, error)

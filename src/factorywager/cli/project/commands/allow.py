@@ -19,7 +19,6 @@ from __future__ import annotations
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
-from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.cli.options import DryRunOptions, ProjectOptions, flag
 from factorywager.cli.project import current
 from factorywager.cli.results import Result
@@ -98,7 +97,9 @@ def _open_apps(session: Session, folders: Sequence[str]) -> list[Project]:
 
 
 def _describe_unlisted(session: Session, app: Project) -> str:
-    allow = get_hint_builder(session).format_command("allow", project=app)
+    from factorywager.project.hints import HintBuilder
+
+    allow = HintBuilder(session.settings).format_command("allow", project=app)
     return f"`members` does not list {format_path(app.directory)}. To trust its manifest too, run `{allow}`."
 
 
