@@ -109,6 +109,14 @@ def test_check_fails_until_setup_has_given_python_apps_their_references(tmp_path
     assert _start(user, command)[0] == RIGHT
 
 
+@pytest.mark.smoke
+def test_a_node_app_without_a_value_does_not_get_that_of_the_only_app_that_has_one(tmp_path):
+    user = _import(tmp_path)
+    user.shell("cd apps/web; fw delete DB_PASSWORD")
+    _forget_files(user)
+    assert _start(user, NPM)[0] == {"api": [API, SHARED], "web": [None, SHARED]}
+
+
 def test_a_deployment_s_setup_links_the_inherited_secrets_too(tmp_path):
     user = _import(tmp_path, runtime="python", has_turbo=True)
     manifest = user.directory / "factorywager.toml"

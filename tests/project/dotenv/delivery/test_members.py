@@ -53,6 +53,19 @@ def test_run_at_a_monorepo_root_sets_a_variable_only_if_all_apps_have_the_same_v
     delivered.assert_messages(named and _DIFFERENT.format(named))
 
 
+@pytest.mark.parametrize(
+    ("command", "expected"),
+    [("make", None), ("npm run dev --workspaces", None), ("npm start -w api -w web", None), ("npm start -w api", "a")],
+)
+def test_an_app_that_declares_a_variable_without_a_line_or_a_value_does_not_get_another_app_s(
+    shop: Checkout, command: str, expected: str | None
+) -> None:
+    shop.add({}, members=["api", "web"])
+    shop.add({".env": "KEY=a # comment", "package.json": "{}"}, PYTHON, folder="api")
+    shop.add({".env": "", "package.json": "{}"}, PYTHON, folder="web", declare={"KEY": ""})
+    assert shop.deliver(command).variables.get("KEY") == expected
+
+
 def test_run_omits_a_variable_that_differs_between_apps_but_sets_their_remaining_secrets(shop: Checkout) -> None:
     _add_monorepo(shop, "ROOT=r # comment", "", api="A=a # comment\nKEY=a # comment\nB=b # comment", web="KEY=w")
     delivered = shop.deliver()
