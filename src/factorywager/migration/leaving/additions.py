@@ -13,9 +13,11 @@ from factorywager.model import Ref, Secret
 from factorywager.model.paths import format_path, identify_path
 from factorywager.project.delivery import list_deliverable
 from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, find_file_mode, is_example, parse_mode
+from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.dotenv.values import is_sample
 from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE, DotenvTable
+from factorywager.system.files.reading import decode_losslessly
 from factorywager.system.git import is_tracked
 from factorywager.system.repositories import find_worktree_root
 
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.project import Project
     from factorywager.project.resolver import Resolver
+
+    from .originals import ImportedFile
 
 
 class Addition(NamedTuple):
@@ -50,15 +54,18 @@ class Addition(NamedTuple):
 class AdditionFinder:
     """Asks the resolver for the values that have no line.
 
-    A profile or an app gets a line only if its value differs from the one that it inherits.
+    A profile or an app gets a line only if its value differs from the one that it inherits. An app that names a shared
+    variable gets one anyway, because its loader does not read the root's files.
 
     Args:
         files: the dotenv files as they are now, by path.
         line_values: by path and variable, the values of their placeholders.
         elsewhere: the entries that belong into files of other formats.
+        imports: the recorded files.
 
     Attributes:
         inherited: by variable, the folders of the apps that get it from `run`, and will not have it in their own files.
+            It lacks those that were imported from the file to which they go back.
     """
 
     def __init__(
@@ -68,6 +75,7 @@ class AdditionFinder:
         files: Mapping[str, FileWithPlaceholders],
         line_values: Mapping[str, Mapping[str, Secret | str]],
         elsewhere: Container[Ref],
+        imports: Sequence[ImportedFile],
     ) -> None:
         self.inherited: dict[str, list[str]] = {}
         self._operations = operations
@@ -75,6 +83,8 @@ class AdditionFinder:
         self._files = files
         self._line_values = line_values
         self._elsewhere = elsewhere
+        self._imports = imports
+        self._recorded = {ref for imported in imports for ref in imported.entries}
         self._delivered: dict[tuple[str, str], dict[str, Secret | str]] = {}  # by folder and profile
 
     def find_additions(self, project: Project) -> Flow[list[Addition]]:
@@ -98,17 +108,18 @@ class AdditionFinder:
         additions = []
         for name, value in delivered.items():
             declaration = manifest.declarations[name]
+            home = Ref(manifest.find_home_service(name), declaration.entry)
 
             # The value already has a place: its own placeholder, or another file such as `config.json`.
             if name in with_placeholder:
                 continue
-            if Ref(manifest.find_home_service(name), declaration.entry) in self._elsewhere:
+            if home in self._elsewhere:
                 continue
 
             # `.env.staging` does not repeat a value of `.env`, nor does an app repeat one of the project above it.
             inherited_value = yield from self._read_inherited(resolver, profile, name)
             if value == inherited_value:
-                if profile == DEFAULT_PROFILE:
+                if profile == DEFAULT_PROFILE and home not in self._recorded:
                     self.inherited.setdefault(name, []).append(format_path(project.directory))
                 continue
 
@@ -170,9 +181,22 @@ class AdditionFinder:
         line = layout.find_base_line(name)
         if (line is None or line.form != "reference") and _has_sample(resolver.dotenv.layouts[-1], name):
             return None  # the plain variable has replaced the app's line, which would now hide it
+        if name in self._list_app_variables(resolver):
+            return None
         with closing(resolver.open_directory(layout.table.directory, None)) as parent:
             parent_profile = profile if profile in parent.project.profiles else DEFAULT_PROFILE
             return (yield from self._read_delivered(parent, parent_profile)).get(name)
+
+    def _list_app_variables(self, resolver: Resolver) -> set[str]:
+        """Return the variables in an app's placeholders and examples, and in its files before their imports."""
+        names = {name for file in resolver.dotenv.layouts[-1].examples for name in file.lines}
+        paths = [*map(identify_path, self._list_known_files(resolver))]
+        for path in paths:
+            names.update(self._line_values.get(path, ()))
+        for imported in self._imports:
+            if imported.path in paths:
+                names.update(index_lines(decode_losslessly(imported.original or b"")))
+        return names
 
     def _list_paths(self, resolver: Resolver, profile: str) -> list[str]:
         """A folder's dotenv files for one profile, the strongest first; the usual name if it has none."""

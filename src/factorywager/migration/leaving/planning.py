@@ -366,15 +366,14 @@ class LeavingPlanner:
         """Return the lines to add for the secrets that have none, and fill `unshared`."""
         dotenvs = {file.path: file for file in files if file.is_dotenv}
         elsewhere = self._list_entries_elsewhere(files)
-        finder = AdditionFinder(self._operations, self._values, dotenvs, self._line_values, elsewhere)
+        finder = AdditionFinder(self._operations, self._values, dotenvs, self._line_values, elsewhere, self._imports)
 
         additions = []
         for project in self._list_projects():
             if self._service is None or self._service in project.manifest.services:
                 additions += yield from finder.find_additions(project)
 
-        imported_names = {entry.key for imported in self._imports for entry in imported.entries.values()}
-        self.unshared = {name: apps for name, apps in finder.inherited.items() if name not in imported_names}
+        self.unshared = finder.inherited
         return additions
 
     def _list_entries_elsewhere(self, files: Sequence[FileWithPlaceholders]) -> set[Ref]:
