@@ -9,6 +9,7 @@ from factorywager.flow import Deadline
 from factorywager.migration import drafts
 from factorywager.model.op_references import OP_REFERENCE
 from factorywager.model.paths import format_path
+from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.system.git import is_committable, is_tracked
 
 if TYPE_CHECKING:
@@ -46,6 +47,8 @@ def _gets_plaintext(path: str, content: bytes) -> bool:
 
 def _may_have_secret(line: str) -> bool:
     """A 1Password reference is meant to be committed. A comment counts if it assigns a value."""
+    if any(parsed.form != "value" for parsed in index_lines(line).values()):  # a placeholder
+        return False
     _, equals, value = line.partition("=")
     if not equals:
         return not line.startswith("#")

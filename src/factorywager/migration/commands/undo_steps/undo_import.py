@@ -133,6 +133,7 @@ def _rehearse_undo(
     # The report also names each secret that no file will have.
     absent = {place for place in values.absent if place.ref not in dry_run_state.entries}
     removed = {ref for ref, value in dry_run_state.entries.items() if value is None}
+    removed -= _list_copied_entries(chosen, planned)
     report.add_remaining(files_after, [], removed, absent, scope.list_others())
     report.add_store_only_entries(_find_store_only_entries(session, checkout, chosen, files_after, dry_run_state))
     report_remote_entries(session, checkout, [file.raw for file in files_after if file.is_dotenv], report)
@@ -141,10 +142,19 @@ def _rehearse_undo(
     return report
 
 
+def _list_copied_entries(journals: Sequence[Journal[FileRecord]], planned: Mapping[str, bytes | None]) -> set[Ref]:
+    """Return a copied app's entries. Once its manifest is restored, its lines refer to the original's again."""
+    files = [file for journal in journals for file in journal.items if file.path and file.after is None]
+    manifests = [file for file in files if identify_path(file.path or "") in planned]
+    return {Ref(file.service, entry.name) for file in manifests for entry in file.entries}
+
+
 def _warn_of_restored_files(
     session: Session, report: UndoReport, files: Sequence[FileWithPlaceholders], planned: Mapping[str, bytes | None]
 ) -> None:
-    imported = {identify_path(file.path) for journal, _ in report.undone for file in journal.items if file.path}
+    # A copied app's values are recorded with its manifest, from which the import took nothing.
+    edited = [file for journal, _ in report.undone for file in journal.items if file.after is not None]
+    imported = {identify_path(file.path) for file in edited if file.path}
     restored = {path: raw for path, raw in planned.items() if path in imported and raw is not None}
     warn_of_committable(session, restored)
     warn_of_old_lines(session, [file for file in files if file.path in restored])
