@@ -550,7 +550,7 @@ def test_set_at_a_monorepo_root_suggests_the_apps_folder_for_an_apps_variable(sn
     shell = open_shell(snapshots, "alone")
     done = shell.run_line("fw set WEB_SECRET")  # fails when it reads the empty value
     assert "`cd apps/web && fw set WEB_SECRET`" in done.err
-    assert shell.read_output(set_value("WEB_SECRET")).count("keeps its own value") == 1
+    assert shell.read_output(set_value("WEB_SECRET")).count("is declared separately") == 1
     shell.require_success(find_commands(done.err)[0], NEW)
     assert shell.user.fw("get WEB_SECRET").text.strip() == NEW
 

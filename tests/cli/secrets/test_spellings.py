@@ -250,4 +250,4 @@ def test_commands_at_a_monorepo_root_find_the_variables_of_its_apps(command: Com
     (entry,) = _list_all(command)
     command.fw("set WEB_TOKEN --service", entry.rpartition("/")[0], stdin="example-new")
     assert (_list_all(command), command.fw("get WEB_TOKEN").out) == ([entry], b"example-new\n")
-    assert "keeps its own value in apps/web" in command.fw("set WEB_TOKEN", stdin="example-root").err
+    assert "is declared separately in apps/web" in command.fw("set WEB_TOKEN", stdin="example-root").err

@@ -307,6 +307,64 @@ def test_undo_all_lists_and_keeps_the_secrets_of_a_deleted_app(imported: Workspa
     assert read(imported, "apps/web/.env") == FILES["apps/web/.env"]
 
 
+@pytest.fixture
+def with_root(imported: Workspace) -> Workspace:
+    """The root has a dotenv file too, which the apps do not load."""
+    write(imported, {".env": "ROOT_TOKEN=root7Qx2Lm9Rt4Kp\n"})
+    fw("import .env")
+    return imported
+
+
+def move_to_root(shop: Workspace, *apps: str) -> str:
+    """Move ``API_TOKEN`` as `fw set` advises, and return its messages."""
+    said = fw("set API_TOKEN", stdin=NEW).unwrapped
+    for app in apps:
+        shop.fw_in(app, said.split("`")[-2].removeprefix("fw "))
+    return said
+
+
+def test_set_at_the_root_says_how_to_move_an_app_s_secret_there(with_root: Workspace) -> None:
+    assert "to use the root's value, run `fw delete API_TOKEN --undeclare` there" in move_to_root(with_root, "api")
+    assert with_root.fw_in("api", "get API_TOKEN") == NEW
+    assert with_root.fw_in("web", "get API_TOKEN") == WEB
+
+
+@pytest.mark.parametrize("app", ["api", "admin"])
+def test_undo_all_gives_an_app_the_secret_that_has_moved_to_the_root(with_root: Workspace, app: str) -> None:
+    shutil.copytree("apps/api", "apps/admin")
+    fw("import")
+    move_to_root(with_root, app)
+    fw("set API_TOKEN --profile production", stdin=LIVE)
+    fw("import --undo --all")
+    assert read(with_root, f"apps/{app}/.env") == f"API_TOKEN={NEW}\n"
+    assert read(with_root, f"apps/{app}/.env.production") == f"API_TOKEN={LIVE}\n"
+
+
+def test_undo_all_writes_no_shared_secret_into_an_app_that_never_named_it(with_root: Workspace) -> None:
+    write(with_root, {"apps/api/.env.example": "MAIL_TOKEN=\n"})
+    fw("set MAIL_TOKEN", stdin=NEW)
+    said = fw("import --undo --all").unwrapped
+    assert "MAIL_TOKEN is not passed to apps/web." in said
+    assert "ROOT_TOKEN is not passed" not in said
+    assert read(with_root, "apps/web/.env") == FILES["apps/web/.env"]
+    assert NEW in read(with_root, "apps/api/.env")
+
+
+def test_the_undo_of_a_separation_reports_no_line_as_broken(copied: Workspace) -> None:
+    fw("import")
+    assert "removed secrets" not in fw("import --undo").unwrapped
+    assert copied.fw_in("admin", "get API_TOKEN") == WEB
+
+
+@pytest.mark.external
+def test_the_undo_of_a_separation_warns_of_no_plaintext(tmp_path: Path) -> None:
+    alice = import_workspace(Colleague(tmp_path, "alice"), FILES)
+    (alice.directory / ".gitignore").write_text("")
+    shutil.copytree(alice.directory / "apps/web", alice.directory / "apps/admin")
+    alice.fw("import --yes")
+    assert "gets plaintext" not in alice.fw("import --undo --yes").unwrapped
+
+
 def test_undo_all_still_stops_if_an_app_has_only_lost_its_file(imported: Workspace) -> None:
     os.remove("apps/api/.env")
     assert "no longer exists" in fw("import --undo --all", status=12).err

@@ -62,9 +62,10 @@ def warn_of_app_values(session: Session, variable: str) -> None:
         hints = get_hint_builder(session)
         store = session.options.store
         commands = [hints.format_command("set", variable, project=app, store=store) for app in apps[:_MAX_APPS]]
+        undeclare = hints.format_command("delete", variable, "--undeclare", store=store)
         session.output.warning(
-            f"{variable} keeps its own value in {_join_folders(apps)}, separate from the root's; to change it, "
-            f"run {_join_commands(commands)}"
+            f"{variable} is declared separately in {_join_folders(apps)}, where the root's value is not used; "
+            f"to set it there, run {_join_commands(commands)}; to use the root's value, run `{undeclare}` there"
         )
 
 
