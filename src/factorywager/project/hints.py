@@ -220,3 +220,16 @@ def _is_declared(manifest: Manifest, name: str) -> bool:
         usual in (declaration.entry, variable_to_entry_name(declaration.variable))
         for declaration in manifest.declarations.values()
     )
+
+
+def offer_root_value(resolver: Resolver, names: Sequence[str]) -> str:
+    """Return a clause for the hint about a missing value, if an app's declaration hides the root's."""
+    project = resolver.project
+    manifest = project.manifest
+    # Another profile's missing value is no reason to give up the app's own in all of them.
+    if len(names) != 1 or manifest.has_selected_profile or not manifest.members:
+        return ""
+    root = None if project.directory == project.root else project.load_folder(project.root)
+    if root is None or names[0] not in root.manifest.declarations or not manifest.is_home_of(names[0]):
+        return ""
+    return f", or `{format_project_command(resolver, 'delete', names[0], '--undeclare')}` to use the root's value"

@@ -329,6 +329,15 @@ def test_set_at_the_root_says_how_to_move_an_app_s_secret_there(with_root: Works
     assert with_root.fw_in("web", "get API_TOKEN") == WEB
 
 
+@pytest.mark.parametrize("is_at_root", [True, False])
+def test_the_hint_for_an_app_s_missing_value_offers_the_root_s(with_root: Workspace, is_at_root: bool) -> None:
+    with_root.fw_in("api", "delete API_TOKEN")
+    if is_at_root:
+        fw("set API_TOKEN", stdin=NEW)
+    offer = "`cd apps/api && fw delete API_TOKEN --undeclare` to use the root's value"
+    assert (offer in fw("check", status=3).unwrapped) == is_at_root
+
+
 @pytest.mark.parametrize("app", ["api", "admin"])
 def test_undo_all_gives_an_app_the_secret_that_has_moved_to_the_root(with_root: Workspace, app: str) -> None:
     shutil.copytree("apps/api", "apps/admin")
@@ -400,3 +409,19 @@ def test_an_outsider_s_copy_has_no_value_in_a_restricted_profile(team: tuple[Col
     shutil.copytree(bob.directory / "apps/web", bob.directory / "apps/admin")
     assert "one of its members must store API_TOKEN" in bob.fw("import").unwrapped
     bob.fw("get api-token --service local.shop.admin/production", status=3)
+
+
+@pytest.mark.external
+def test_setup_names_the_file_that_a_pulled_rename_has_left_behind(team: tuple[Colleague, Colleague]) -> None:
+    alice, bob = team
+    enter(alice, "api").fw("team push API_TOKEN")
+    alice.share()
+    bob.git("pull -q")
+    assert "left behind" not in bob.fw("setup").unwrapped
+    alice.git("mv apps/api apps/backend")
+    alice.share()
+    bob.git("pull -q")
+    said = bob.fw("setup").unwrapped
+    assert "apps/api/.env was left behind when its app moved; copy your settings to apps/backend/.env" in said
+    (bob.directory / "apps/api/.env").unlink()
+    assert "left behind" not in bob.fw("setup").unwrapped
