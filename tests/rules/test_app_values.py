@@ -117,6 +117,7 @@ def test_a_node_app_without_a_value_does_not_get_that_of_the_only_app_that_has_o
     assert _start(user, NPM)[0] == {"api": [API, SHARED], "web": [None, SHARED]}
 
 
+@pytest.mark.smoke
 def test_a_deployment_s_setup_links_the_inherited_secrets_too(tmp_path):
     user = _import(tmp_path, runtime="python", has_turbo=True)
     manifest = user.directory / "factorywager.toml"
@@ -133,6 +134,7 @@ def test_a_deployment_s_setup_links_the_inherited_secrets_too(tmp_path):
     assert _start(user, TURBO, "--profile production")[0] == expected
 
 
+@pytest.mark.smoke
 def test_check_passes_if_turbo_json_lists_the_variables_of_apps_without_files(tmp_path):
     user = _import(tmp_path, runtime="python", has_turbo=True, web=API)
     _forget_files(user)
@@ -143,8 +145,10 @@ def test_check_passes_if_turbo_json_lists_the_variables_of_apps_without_files(tm
     assert _start(user, TURBO)[0] == {"api": [API, SHARED], "web": [API, SHARED]}
 
 
-@pytest.mark.parametrize("runtime", ["node", "python"])
-@pytest.mark.parametrize("command", [NPM, TURBO])
+@pytest.mark.parametrize(
+    ("runtime", "command"),
+    [("node", NPM), ("node", TURBO), pytest.param("python", NPM, marks=pytest.mark.smoke), ("python", TURBO)],
+)
 def test_an_app_s_own_value_reaches_it_beside_the_root_s_without_a_warning(tmp_path, runtime, command):
     user = _import(tmp_path, runtime=runtime, has_turbo=command == TURBO)
     _split(user)
@@ -152,6 +156,29 @@ def test_an_app_s_own_value_reaches_it_beside_the_root_s_without_a_warning(tmp_p
     assert values == {"api": [API, SHARED], "web": [WEB, LIVE]}
     assert "SENTRY_TOKEN" not in messages
     assert "no problems" in user.fw("check").unwrapped
+
+
+_OVERRIDE = "sed -i 's/dotenv()/dotenv(override=True)/' app.py; sed -i s/-dotenv/-dotenv-override/ *.toml"
+_RENAME = "sed -i s/SENTRY_TOKEN/WEB_TOKEN/ app.py; fw secret move SENTRY_TOKEN WEB_TOKEN --yes"
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize(
+    ("change", "remedy"),
+    [("rm apps/web/package.json", _OVERRIDE), ("sed -i /SENTRY/d apps/api/.env apps/api/.env.example", _RENAME)],
+    ids=["no package", "another package has no line"],
+)
+def test_check_fails_while_the_root_s_value_replaces_a_python_app_s_own(tmp_path, change, remedy):
+    user = _import(tmp_path, runtime="python")
+    _split(user)
+    user.shell(change)
+    report = user.fw("check", status=3).unwrapped
+    assert "apps/web: from the root, it gets the shared SENTRY_TOKEN in place of its own" in report
+
+    user.shell(f"cd apps/web; {remedy}")
+    user.fw("check")
+    (user.directory / "all.sh").write_text(f"for app in apps/*; do (cd $app; {sys.executable} app.py); done")
+    assert _start(user, "sh all.sh")[0] == {"api": [API, SHARED], "web": [WEB, LIVE]}
 
 
 @pytest.mark.smoke
@@ -224,6 +251,7 @@ def test_check_names_an_app_s_unshared_value_that_the_root_s_replaces_in_a_team(
     assert "SENTRY_TOKEN comes before your value in apps/web" in user.fw("check").unwrapped
 
 
+@pytest.mark.smoke
 def test_an_app_without_dotenv_files_gets_its_secret_from_the_root_and_is_checked(tmp_path):
     user = _import(tmp_path)
     user.shell("cp -r apps/web apps/docs; cd apps/docs; rm .env*; sed -i s/web/docs/ package.json")
@@ -234,6 +262,7 @@ def test_an_app_without_dotenv_files_gets_its_secret_from_the_root_and_is_checke
     assert _start(user, NPM)[0] == RIGHT | {"docs": [LIVE, SHARED]}
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("command", ["check", "setup"])
 def test_the_problems_of_the_root_and_of_every_app_are_reported_together(tmp_path, command):
     user = _import(tmp_path)
@@ -244,6 +273,7 @@ def test_the_problems_of_the_root_and_of_every_app_are_reported_together(tmp_pat
     assert "apps/web: " in done.err
 
 
+@pytest.mark.smoke
 def test_another_import_keeps_an_app_s_reference_to_the_root_s_secret(tmp_path):
     user = _import(tmp_path, runtime="python", has_turbo=True)
     with (user.directory / "apps/web/.env").open("a") as file:
@@ -253,6 +283,7 @@ def test_another_import_keeps_an_app_s_reference_to_the_root_s_secret(tmp_path):
     assert "SENTRY_TOKEN" not in (user.directory / "apps/web/factorywager.toml").read_text()
 
 
+@pytest.mark.smoke
 def test_removing_the_root_s_secret_removes_the_apps_references(tmp_path):
     user = _import(tmp_path)
     assert "SENTRY_TOKEN=${FW_" in (user.directory / "apps/web/.env").read_text()
@@ -260,6 +291,7 @@ def test_removing_the_root_s_secret_removes_the_apps_references(tmp_path):
     assert "SENTRY_TOKEN" not in (user.directory / "apps/web/.env").read_text()
 
 
+@pytest.mark.smoke
 def test_renaming_the_root_s_secret_renames_the_apps_references(tmp_path):
     user = _import(tmp_path)
     user.fw("secret move SENTRY_TOKEN ERRORS_TOKEN --yes")
@@ -268,6 +300,7 @@ def test_renaming_the_root_s_secret_renames_the_apps_references(tmp_path):
     assert "ERRORS_TOKEN=${FW_" in text
 
 
+@pytest.mark.smoke
 def test_check_reads_no_further_app_once_the_store_is_unavailable(tmp_path):
     user = _import(tmp_path)
     manifest = user.directory / "factorywager.toml"

@@ -66,6 +66,33 @@ def test_new_profile_in_a_monorepo_app_leaves_the_root_manifest_unchanged(comman
     assert command.fw("get TOKEN --profile qa").out == b"for-qa\n"
 
 
+def _add_apps(command: CommandLine, manifest, api: str = "") -> None:
+    command.git("init -q")
+    manifest.write_text(MANIFEST.replace('name = "p"', 'name = "p"\nmembers = ["api", "web"]'))
+    for app, tables in (("api", api), ("web", "")):
+        (command.directory / app).mkdir()
+        (command.directory / app / "factorywager.toml").write_text(f'[project]\nname = "{app}"\n{tables}')
+
+
+def test_new_profile_in_a_workspace_s_app_is_declared_at_the_root(command: CommandLine, manifest) -> None:
+    _add_apps(command, manifest)
+    command.fw("allow")
+    command.directory /= "web"
+    create_profile(command)
+    assert "already allowed" in command.fw("allow").err
+    command.directory = manifest.parent / "api"
+    assert "already allowed" in command.fw("allow").err
+    command.directory = manifest.parent
+    assert command.fw("get TOKEN --profile qa").out == b"for-qa\n"
+
+
+def test_new_profile_stays_in_its_app_if_another_app_s_does_not_inherit(command: CommandLine, manifest) -> None:
+    _add_apps(command, manifest, api="[profiles.qa]\n")
+    command.directory /= "web"
+    create_profile(command)
+    assert "qa" not in manifest.read_text()
+
+
 @pytest.mark.parametrize("answer", ["\n", pytest.param("\x04", marks=pytest.mark.long)])
 def test_set_with_a_mistyped_profile_suggests_the_right_one_and_creates_none_by_default(
     command: CommandLine, manifest, answer: str
@@ -143,3 +170,16 @@ def test_check_lists_the_secrets_that_a_profile_inherits_from_the_default_profil
     done = command.fw("check --profile staging --json")
     assert done.err == "Inherited from the profile default: OTHER.\np: 2 variables, no problems found.\n"
     assert done.json()["inherited"] == ["OTHER"]
+
+
+def test_check_at_the_root_lists_what_the_apps_inherit(command: CommandLine, manifest) -> None:
+    _add_apps(command, manifest, api="[secrets]\nDB = {}\nMAIL = {}\n")
+    manifest.write_text(manifest.read_text().replace("staging = {}", 'staging = { inherits = ["default"] }'))
+    command.directory /= "api"
+    for line in ("set TOKEN", "set OTHER --profile staging", "set DB", "set MAIL --profile staging"):
+        command.fw(line, stdin="made-up")
+    command.directory = manifest.parent
+    done = command.fw("check --profile staging --json")
+    assert "default: TOKEN.\nInherited from the profile default in api: DB.\n" in done.err
+    assert done.json()["inherited"] == ["TOKEN", "DB"]
+    assert [app["inherited"] for app in done.json()["apps"]] == [["DB"], []]

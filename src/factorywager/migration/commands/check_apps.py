@@ -20,6 +20,7 @@ from factorywager.project.outcome import wipe_outcomes
 from factorywager.project.workspace import find_copy_error
 
 from .app_errors import is_about_store
+from .check_profile import find_inherited
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -27,10 +28,11 @@ if TYPE_CHECKING:
 
 
 class CheckedApp(NamedTuple):
-    """One app's folder, and its problems. Their messages do not name the app."""
+    """One app's folder, its problems, whose messages do not name it, and the result of `find_inherited`."""
 
     folder: str
     errors: list[FactoryWagerError]
+    inherited: dict[str, str]
 
 
 def check_apps(session: Session, warnings: list[str], *, offline: bool, has_failed: bool) -> list[CheckedApp]:
@@ -43,6 +45,7 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
     root = current.resolver(session)
     folders = root.project.list_member_folders()
     errors: dict[str, list[FactoryWagerError]] = {}
+    inherited: dict[str, dict[str, str]] = {folder: {} for folder in folders}
     with make_step_progress(session.output) as progress:
         for done, folder in enumerate(folders):
             progress(Progress("checking the apps", done, len(folders)))
@@ -52,7 +55,7 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
                     # The root's files include those of every app, so they are read only once.
                     for layout, above in zip(app.dotenv.layouts, root.dotenv.layouts, strict=False):
                         layout.reuse_files(above)
-                    _check_app(session, app, warnings, offline=offline)
+                    _check_app(session, app, warnings, inherited[folder], offline=offline)
             except FactoryWagerError as error:
                 errors[folder].append(error)
                 if is_about_store(error):
@@ -65,11 +68,13 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
             except FactoryWagerError:
                 if not (has_failed or any(errors.values())):  # otherwise, the report has its cause
                     raise
-    return [CheckedApp(format_path(folder), errors[folder]) for folder in errors]
+    return [CheckedApp(format_path(folder), errors[folder], inherited.get(folder, {})) for folder in errors]
 
 
-def _check_app(session: Session, app: Resolver, warnings: list[str], *, offline: bool) -> None:
-    """Raise what keeps an app from getting its own values in its own folder."""
+def _check_app(
+    session: Session, app: Resolver, warnings: list[str], inherited: dict[str, str], *, offline: bool
+) -> None:
+    """Raise what keeps an app from getting its own values in its own folder, and fill ``inherited``."""
     if error := find_copy_error(app.project):
         raise error
     if offline:
@@ -78,6 +83,7 @@ def _check_app(session: Session, app: Resolver, warnings: list[str], *, offline:
     warnings += describe_ignored_entries(session, app)
     outcomes = session.run(app.predict_run(app.list_own_variables(current.project(session).manifest)))
     try:
+        inherited.update(find_inherited(session, app, outcomes))
         app.require(outcomes, is_for_run=False)
         if app.manifest.dotenvs and (conflict := session.run(try_delivery(app, outcomes, warnings))):
             raise conflict
@@ -133,9 +139,19 @@ def _check_start_from_root(session: Session, errors: dict[str, list[FactoryWager
     """Add an error for each app that lacks a value if one command at the root starts them all."""
     root = current.resolver(session)
     names: dict[tuple[str, str], list[str]] = {}
-    for folder, name, command in session.run(try_workspace(root, warnings)):
-        names.setdefault((folder, command), []).append(name)
-    commands = {"setup": format_project_command(root, "setup"), "import": "fw import"}
-    for (folder, command), lacking in names.items():
-        message = f"from the root, it cannot get {join_first(lacking)} without a reference"
-        errors.setdefault(folder, []).append(NotFoundError(message, hint=f"run `{commands[command]}`"))
+    for folder, name, remedy in session.run(try_workspace(root, warnings)):
+        names.setdefault((folder, remedy), []).append(name)
+    for (folder, remedy), lacking in names.items():
+        errors.setdefault(folder, []).append(_make_undelivered_error(root, remedy, join_first(lacking)))
+
+
+def _make_undelivered_error(root: Resolver, remedy: str, names: str) -> NotFoundError:
+    if remedy == "loader":
+        return NotFoundError(
+            f"from the root, it gets the shared {names} in place of its own",
+            hint="rename the app's variable in its code and with `fw secret move` in its folder; or, with "
+            'python-dotenv, call `load_dotenv(override=True)` and set `loaders = ["python-dotenv-override"]` in its '
+            "manifest",
+        )
+    command = format_project_command(root, "setup") if remedy == "setup" else "fw import"
+    return NotFoundError(f"from the root, it cannot get {names} without a reference", hint=f"run `{command}`")

@@ -239,6 +239,7 @@ class AppChecked(TypedDict):
 
     folder: str
     problems: list[str]
+    inherited: list[str]
 
 
 class Checked(TypedDict):
@@ -248,7 +249,7 @@ class Checked(TypedDict):
     variables: Annotated[list[VariableChecked] | None, Schema(description="null with --offline")]
     groups: Annotated[list[str], Schema(description="a message for each group whose rule is not met")]
     differs_from_team: Annotated[list[str], Schema(description="variables whose value differs from the team file")]
-    inherited: Annotated[list[str], Schema(description="secrets whose value the selected profile only inherits")]
+    inherited: Annotated[list[str], Schema(description="secrets whose value the profile only inherits, also in apps")]
     warnings: Annotated[list[str], Schema(description="warnings about the project's imported dotenv files")]
     apps: list[AppChecked]
     undeclared: Annotated[list[UndeclaredVariable] | None, Schema(description="null without --code")]

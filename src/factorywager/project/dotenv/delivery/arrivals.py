@@ -35,20 +35,22 @@ class AppNeeds(NamedTuple):
     Attributes:
         values: the plain variables, its own and inherited ones.
         overridden: the variables for which its loader has another value than the root's plain one.
+        separated: those of them that it declares with ``own = true``.
     """
 
     layout: DotenvLayout
     service: str
     values: Mapping[str, str]
     overridden: Collection[str] = ()
+    separated: Collection[str] = ()
 
 
 class Undelivered(NamedTuple):
-    """A value that an app lacks, and the command that gives it a reference: ``setup`` or ``import``."""
+    """A value that an app lacks, and what helps: a reference from ``setup`` or ``import``, or another ``loader``."""
 
     directory: str
     variable: str
-    command: str
+    remedy: str
 
 
 class Arrivals:
@@ -61,7 +63,7 @@ class Arrivals:
         preloaded: by folder, the values that the preload sets or, for ``None``, removes.
         services: each app's, by folder.
         missed: the variables that an app still lacks.
-        undelivered: those of them that a reference would deliver.
+        undelivered: the values that an app lacks, and for which there is a remedy.
     """
 
     def __init__(self, root: Resolver, request: DeliveryRequest, plain: Mapping[str, str]) -> None:
@@ -97,6 +99,20 @@ class Arrivals:
                 self.preloaded.setdefault(directory, {})[name] = None
             else:
                 self.missed.add(name)
+
+        if app.separated and layout.loaders and not may_preload:
+            self._add_replaced(app)
+
+    def _add_replaced(self, app: AppNeeds) -> None:
+        """Note the app's own values over which the root's plain variable wins, even if the app has a reference."""
+        from factorywager.project.survey.scripts.workspaces import has_package
+
+        directory = app.layout.table.directory
+        for name in app.separated:
+            is_replaced = name in self._plain and not self._drops(app.layout, name, directory)
+            # Only a command that starts packages can go without the root's value, and it starts no other app.
+            if name not in app.values and (is_replaced or not has_package(directory)):
+                self.undelivered.append(Undelivered(directory, name, "loader"))
 
     def add_root_file(self, layout: DotenvLayout, values: Mapping[str, str], members: Collection[str]) -> None:
         """Follow the variables that Turborepo's tasks read from the root's file, if that has no reference for them.
@@ -155,8 +171,8 @@ def describe_unlinked(root: Resolver, undelivered: Sequence[Undelivered]) -> Ite
     from factorywager.project.hints import format_project_command
 
     folders: dict[str, list[str]] = {}
-    for directory, name, command in undelivered:
-        if command == "setup":
+    for directory, name, remedy in undelivered:
+        if remedy == "setup":
             folders.setdefault(name, []).append(format_path(directory))
     setup = format_project_command(root, "setup")
     for name, apps in folders.items():

@@ -18,6 +18,7 @@ from .member_variables import MemberVariables
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
+    from factorywager.project.dotenv.grouping import VariableWarning
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.resolver import Resolver
 
@@ -40,7 +41,7 @@ class MemberDelivery:
         self._folders = folders
         self.services: dict[str, str] = {}
         self.undelivered: list[Undelivered] = []
-        self.conflicts: Sequence[str] = ()
+        self.conflicts: Sequence[VariableWarning] = ()
         self.stored_names: list[str] = []
         self.preloaded_apps = 0
 

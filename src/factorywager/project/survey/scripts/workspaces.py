@@ -75,6 +75,11 @@ def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
     return any(re.search(_TURBO, text) for text in [*argv, *find_scripts(argv, directory, with_hooks=False)])
 
 
+def has_package(folder: str) -> bool:
+    """Whether a folder has a package of its own, so that a workspace's task runner can start it."""
+    return any(os.path.isfile(os.path.join(folder, name)) for name in _PACKAGE_FILES)
+
+
 def list_packages(root: str) -> list[str]:
     """The folders below a root that have a package of their own."""
 
