@@ -228,7 +228,7 @@ def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
     assert ann.fw("run --only API_TOKEN -- printenv API_TOKEN").text == f"{OLD}\n"
 
 
-def test_set_warns_if_an_app_s_blank_line_hides_a_shared_value(ann):
+def test_set_links_an_app_s_blank_line_to_a_shared_value(ann):
     texts = {
         "package.json": '{"workspaces": ["apps/*"], "dependencies": {"dotenv": "16"}}',
         ".env": f"ROOT_TOKEN={OTHER}\n",
@@ -237,10 +237,9 @@ def test_set_warns_if_an_app_s_blank_line_hides_a_shared_value(ann):
     }
     write_project(ann, ann.home / "shop", texts)
     ann.fw("import")
-    (warning,) = list_warnings(ann.fw("set MAIL_PASSWORD", stdin=NEW))
-    assert "MAIL_PASSWORD has a line in apps/api/.env:4" in warning
+    assert not list_warnings(ann.fw("set MAIL_PASSWORD", stdin=NEW))
     ann.directory /= "apps/api"
-    replace_line(ann.directory / ".env", "MAIL_PASSWORD", "")
+    assert "MAIL_PASSWORD=${FW_" in (ann.directory / ".env").read_text()
     assert ann.fw("run -- printenv MAIL_PASSWORD").text == f"{NEW}\n"
 
 
