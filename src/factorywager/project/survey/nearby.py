@@ -13,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import identify_path
-from factorywager.project.dotenv.syntax.file_names import is_dotenv_example, is_dotenv_name
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_example, is_dotenv_name, is_example
 from factorywager.project.location import is_within
 
 from .files import (
@@ -83,6 +83,11 @@ class NearbySurvey:
         from .mode_files import collect_mentions
 
         return collect_mentions(self.table.directory, self._top)
+
+    def has_other_app(self) -> bool:
+        """Whether a folder below the top, and outside the table's, has a dotenv file."""
+        paths = [path for path in Survey(self._top, NEARBY).dotenv_files if not is_example(path)]
+        return any(not is_within(path, self.table.directory) and os.path.dirname(path) != self._top for path in paths)
 
     def names_mode(self, mode: str | None) -> bool:
         """Whether code or scripts may load the file of a mode."""
