@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 from pathlib import Path
 
@@ -425,3 +426,18 @@ def test_setup_names_the_file_that_a_pulled_rename_has_left_behind(team: tuple[C
     assert "apps/api/.env was left behind when its app moved; copy your settings to apps/backend/.env" in said
     (bob.directory / "apps/api/.env").unlink()
     assert "left behind" not in bob.fw("setup").unwrapped
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("store", ["", "--store team"])
+def test_the_hint_after_an_undeclare_spares_the_root_s_value(team: tuple[Colleague, Colleague], store: str) -> None:
+    alice, _ = team
+    alice.fw("set API_TOKEN", stdin=NEW)
+    alice.fw("set API_TOKEN --store team", stdin=NEW)
+    web = enter(alice, "web")
+    hints = re.findall(r"`fw (delete [^`]+)`", web.fw(f"delete API_TOKEN --undeclare {store}").unwrapped)
+    assert hints
+    for hint in hints:
+        assert "`fw delete API_TOKEN" not in web.fw(hint).unwrapped
+    assert alice.fw("get API_TOKEN --store team").text.strip() == NEW
+    assert read_app(alice, "web", "API_TOKEN") == NEW

@@ -42,7 +42,9 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
         variables: the entries that were deleted.
     """
     reported = session.get_cached(make_reported_variables)
-    names = [name for name in variables if name not in reported]
+    names = [
+        name for name in variables if name not in reported and not _is_leftover(session, project, name, variables[name])
+    ]
     if not names:
         return
 
@@ -129,6 +131,14 @@ def _warn_of_remaining_value(session: Session, project: Project, name: str, plac
             advice = find_push_obstacle(session, place.ref, in_team=True) or f"{advice} for everybody"
         inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
         session.output.warning(f"{name} still has a value in {where}{inherited}; {advice}")
+
+
+def _is_leftover(session: Session, project: Project, name: str, ref: Ref) -> bool:
+    """Whether `--service` has named an app's entry from before its variable moved to the root."""
+    manifest = project.manifest
+    if not (session.has_named_service and manifest.members and manifest.reads_team):
+        return False
+    return ref.service == manifest.services[0] and not manifest.is_home_of(name)
 
 
 def _is_inherited(project: Project, place: ValueLocation) -> bool:

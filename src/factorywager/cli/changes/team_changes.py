@@ -308,6 +308,11 @@ class TeamCopyUpdater:
         problems |= session.run(copies.describe_unreadable(team_errors))
         self._warn_of_copies(pairs, problems, in_team=False)
 
+    def _format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
+        from factorywager.cli.entries.hints import may_change_meaning
+
+        return self.copies.format_delete_command(pair, in_team=in_team, is_exact=may_change_meaning(self._session))
+
     def _warn_of_copies(
         self, pairs: Mapping[EntryPair, bool], problems: Mapping[EntryPair, str], *, in_team: bool
     ) -> None:
@@ -332,7 +337,7 @@ class TeamCopyUpdater:
             elif pair in problems:
                 text = problems[pair]
             elif is_deleted:
-                command = copies.format_delete_command(pair, in_team=not in_team)
+                command = self._format_delete_command(pair, in_team=not in_team)
                 text = f"{place} {has} {pair.name}, so `fw run` will still use it; to delete it there, run {command}"
             else:
                 command = copies.format_copy_command(

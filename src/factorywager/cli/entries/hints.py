@@ -28,7 +28,19 @@ def format_entry_command(session: Session, command: str, ref: Ref, *arguments: s
     """
     if store in (None, session.store):
         store = session.options.store  # the settings lack that of `Session.switch_store`
-    return get_hint_builder(session).format_entry_command(command, ref, *arguments, store=store)
+    hints = get_hint_builder(session)
+    format_hint = hints.format_exact_command if may_change_meaning(session) else hints.format_entry_command
+    return format_hint(command, ref, *arguments, store=store)
+
+
+def may_change_meaning(session: Session) -> bool:
+    """Whether a name may mean another entry after this command: the root's, once an app no longer declares it."""
+    if not session.intent.undeclares:
+        return False
+    from .naming import find_manifest
+
+    manifest = find_manifest(session)
+    return manifest is not None and bool(manifest.members)
 
 
 def format_command(session: Session, command: str, *arguments: str) -> str:
