@@ -37,10 +37,9 @@ def may_change_meaning(session: Session) -> bool:
     """Whether a name may mean another entry after this command: the root's, once an app no longer declares it."""
     if not session.intent.undeclares:
         return False
-    from .naming import find_manifest
+    from factorywager.cli.project import current
 
-    manifest = find_manifest(session)
-    return manifest is not None and bool(manifest.members)
+    return bool(current.manifest(session).members)
 
 
 def format_command(session: Session, command: str, *arguments: str) -> str:
