@@ -239,8 +239,8 @@ def test_set_links_an_app_s_blank_line_to_a_shared_value(ann):
     ann.fw("import")
     assert not list_warnings(ann.fw("set MAIL_PASSWORD", stdin=NEW))
     ann.directory /= "apps/api"
-    assert "MAIL_PASSWORD=${FW_" in (ann.directory / ".env").read_text()
-    assert ann.fw("run -- printenv MAIL_PASSWORD").text == f"{NEW}\n"
+    variable = (ann.directory / ".env").read_text().partition("MAIL_PASSWORD=${")[2].partition("}")[0]
+    assert ann.fw("run -- printenv", variable).text == f"{NEW}\n"
 
 
 def test_set_move_and_delete_change_no_file_in_a_dry_run(ann):
