@@ -39,7 +39,8 @@ def may_change_meaning(session: Session) -> bool:
         return False
     from factorywager.cli.project import current
 
-    return bool(current.manifest(session).members)
+    manifest = current.manifest(session)
+    return manifest is not None and bool(manifest.members)
 
 
 def format_command(session: Session, command: str, *arguments: str) -> str:
