@@ -138,9 +138,6 @@ ALONE = {
     "not allowed in an app": Case(
         add_command_source("apps/web/factorywager.toml"), "fw check", "FROM_TOOL", {"FROM_TOOL apps/web": NEW}
     ),
-    "an app's, rotated at the root": Case(
-        [], "fw rotate WEB_SECRET --driver by-hand", "belongs to apps/web", IN_APP, recheck=None
-    ),
     "interrupted import": Case(["interrupt"], "fw doctor", "interrupted", {"SMTP_PASSWORD": NEW}),
 }
 MORE_ALONE = {

@@ -216,7 +216,7 @@ def test_two_monorepos_with_the_same_app_names_do_not_share_secrets(ada, tmp_pat
         enter(ada, f"{folder}/apps/web")
         assert ada.fw("get API_KEY").text.strip() == value
     bob = User(tmp_path / "bob")
-    import_monorepo(bob, "shop", THEIRS)
+    import_monorepo(bob, "one", THEIRS)
     enter(ada, "")
     ada.shell(f"git clone -q {bob.directory} shop")
     enter(ada, "shop/apps/web")
