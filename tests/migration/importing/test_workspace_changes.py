@@ -25,6 +25,8 @@ from harness.workspace_team import enter, import_workspace, invite_bob, read_app
 
 from .workshop import NEXT, read, read_manifest, write
 
+pytestmark = pytest.mark.external
+
 API, WEB, LIVE, NEW = "api7Qx2Lm9Rt4KpZ", "web5Nw8Hs3Jc6VbY", "live2Gd6Tf1Mq9XsW", "new8Kc4Bv7Hn3PzU"
 FILES = {
     "apps/api/.env": f"API_TOKEN={API}\n",
@@ -137,7 +139,6 @@ def test_allow_at_the_root_trusts_only_the_listed_apps(imported: Workspace) -> N
     assert imported.fw_in("api", "get TOOL_KEY") == "made-up"
 
 
-@pytest.mark.external
 def test_allow_at_the_root_gives_an_unlisted_app_no_secrets_of_another_repository(tmp_path: Path) -> None:
     alice = import_workspace(Colleague(tmp_path, "alice"), FILES)
     other = enter(alice, "api")
@@ -366,7 +367,6 @@ def test_the_undo_of_a_separation_reports_no_line_as_broken(copied: Workspace) -
     assert copied.fw_in("admin", "get API_TOKEN") == WEB
 
 
-@pytest.mark.external
 def test_the_undo_of_a_separation_warns_of_no_plaintext(tmp_path: Path) -> None:
     alice = import_workspace(Colleague(tmp_path, "alice"), FILES)
     (alice.directory / ".gitignore").write_text("")
@@ -389,7 +389,6 @@ def team(tmp_path: Path) -> tuple[Colleague, Colleague]:
     return alice, invite_bob(alice)
 
 
-@pytest.mark.external
 def test_a_teammate_s_copy_gets_the_team_s_values_and_shares_nothing(team: tuple[Colleague, Colleague]) -> None:
     _, bob = team
     shutil.copytree(bob.directory / "apps/web", bob.directory / "apps/admin")
@@ -401,7 +400,6 @@ def test_a_teammate_s_copy_gets_the_team_s_values_and_shares_nothing(team: tuple
     assert bob.read_files()["factorywager.team"] == before
 
 
-@pytest.mark.external
 def test_an_outsider_s_copy_has_no_value_in_a_restricted_profile(team: tuple[Colleague, Colleague]) -> None:
     alice, bob = team
     alice.fw("team restrict production alice")
@@ -412,7 +410,6 @@ def test_an_outsider_s_copy_has_no_value_in_a_restricted_profile(team: tuple[Col
     bob.fw("get api-token --service local.shop.admin/production", status=3)
 
 
-@pytest.mark.external
 def test_setup_names_the_file_that_a_pulled_rename_has_left_behind(team: tuple[Colleague, Colleague]) -> None:
     alice, bob = team
     enter(alice, "api").fw("team push API_TOKEN")
@@ -428,7 +425,6 @@ def test_setup_names_the_file_that_a_pulled_rename_has_left_behind(team: tuple[C
     assert "left behind" not in bob.fw("setup").unwrapped
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("store", ["", "--store team"])
 def test_the_hint_after_an_undeclare_spares_the_root_s_value(team: tuple[Colleague, Colleague], store: str) -> None:
     alice, _ = team

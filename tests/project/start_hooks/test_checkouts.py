@@ -119,7 +119,16 @@ def test_is_own_project_follows_a_renamed_app(folder: str, is_left: bool) -> Non
 
 def test_an_unlisted_app_with_an_unknown_service_gets_no_secrets_and_stops_no_other_app() -> None:
     create(f"{_MONOREPO} shop/new=blog", records=_MONOREPO)
-    assert [is_own_project(load(folder)) for folder in ("shop", "shop/new", "shop/api")] == [False, False, True]
+    assert [is_own_project(load(folder)) for folder in ("shop", "shop/new", "shop/api")] == [True, False, True]
+    assert locate("shop/new") not in load("shop").list_member_folders()
+
+
+def test_an_unknown_service_among_the_apps_stops_the_root() -> None:
+    create("shop=shop shop/apps/api=shop.api shop/apps/new=blog", records="shop=shop shop/apps/api=shop.api")
+    manifest = Path(locate("shop"), "factorywager.toml")
+    manifest.write_text(manifest.read_text().replace("[]", "['apps/api']"))
+    folders = ("shop", "shop/apps/new", "shop/apps/api")
+    assert [is_own_project(load(folder)) for folder in folders] == [False, False, True]
 
 
 @pytest.mark.parametrize("folder", ["shop", "shop/api"])
