@@ -235,7 +235,7 @@ def monorepo(shop):
 
 @pytest.mark.parametrize(
     ("line", "words"),
-    [("KEY=typed", ["web/.env"]), ("KEY=", []), ("PORT=1", []), ("KEY=web # comment", ["own value in web"])],
+    [("KEY=typed", ["web/.env"]), ("KEY=", []), ("PORT=1", []), ("KEY=web # comment", ["declared separately in web"])],
 )
 def test_set_at_the_root_warns_if_an_app_keeps_another_value(ada, monorepo, line, words):
     monorepo.add({".env": line}, PYTHON, folder="web")
@@ -257,7 +257,7 @@ def test_set_at_the_root_asks_before_it_stores_an_app_s_variable(ada, monorepo, 
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
     ada.sit_at_terminal("no")
     done = ada.fw(line, stdin=NEW, env={"EDITOR": "false"}, status=6)
-    assert "own value in web" in done.err
+    assert "declared separately in web" in done.err
     assert ["at the root" in question for question in ada.questions] == [True]
 
 
