@@ -248,7 +248,8 @@ IN_TEAM = {
         "still has",
         recheck="fw list --store team --all",
         after="web",
-        advice="fw delete WEB_SECRET --store team",
+        advice="fw delete web-secret --service local.shop.apps.web --store team",
+        is_exact=True,
     ),
     "deleted by the team": Case(
         ["mate fw delete API_TOKEN --store team --profile production", "fw allow --profile production"],
