@@ -536,9 +536,9 @@ def test_check_at_a_monorepo_root_prints_manifest_lines_that_enable_an_apps_prof
 
 
 @pytest.mark.long
-def test_hint_to_rerun_rotate_in_an_apps_folder_omits_a_password_from_the_arguments(snapshots):
+def test_hint_to_rerun_a_command_in_an_apps_folder_omits_a_password_from_the_arguments(snapshots):
     shell = open_shell(snapshots, "alone")
-    report = shell.read_output("fw rotate WEB_SECRET --driver by-hand --with check=https://ada:hunter2@example.com")
+    report = shell.read_output("fw export --only WEB_SECRET --reason https://ada:hunter2@example.com")
     assert "belongs to apps/web; run this command there" in report
     assert "hunter2" not in report
 

@@ -569,11 +569,11 @@ def test_run_warns_a_teammate_who_lacks_the_profile_s_file(ann):
 
 
 @pytest.mark.long
-def test_a_shell_variable_is_used_until_the_teammate_pulls_the_secret(ann):
+def test_a_shell_variable_loses_before_and_after_a_pull_if_the_app_reads_only_the_file(ann):
     import_shop(ann, "dotenv_values")
     bob = share_with_bob(ann)
     bob.fw("setup")
     bob.env["API_TOKEN"] = NEW
-    assert start_app(bob)[0]["API_TOKEN"] == NEW
+    assert start_app(bob)[0]["API_TOKEN"] == OLD
     bob.fw("team pull API_TOKEN")
     assert start_app(bob)[0]["API_TOKEN"] == OLD
