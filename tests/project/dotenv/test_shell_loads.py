@@ -38,6 +38,18 @@ def _judge(shop: Checkout, command: str) -> str:
         ('ROOT=$(dirname "$0")\necho "starting"; true\n. "$ROOT/.env"\nnode app.js', REFUSED),
         (f'if [ -z "$CI" ]; then\n{_EXPORT}\nfi\nnode app.js', WARNED),
         ('[ -z "$CI" ] && . ./.env\nnode app.js', WARNED),
+        (f'[ -z "$STAGE" ] && {_EXPORT}\nnode app.js', SILENT),
+        (f'[ -n "$STAGE" ] && {_EXPORT}\nnode app.js', WARNED),
+        ('[ -n "${STAGE:-}" ] || { set -a; . ./.env; }\nnode app.js', SILENT),
+        ('[ -n "$STAGE" ] || { echo; }\n. ./.env\nnode app.js', WARNED),
+        ('if [ -f .env ] && [ "$STAGE" != live ]; then set -a; . ./.env; fi\nnode app.js', SILENT),
+        ('if [ -f .dev ] || [ "$STAGE" != live ]; then . ./.env; fi\nnode app.js', WARNED),
+        ("if [[ $STAGE == live ]]; then\n  true\nelif [ -f .env ]; then\n  . ./.env\nfi\nnode app.js", SILENT),
+        ('if [ "$STAGE" = dev ]; then true; else\n. ./.env; fi\nnode app.js', WARNED),
+        ('if [ "$STAGE" = dev ]; then true; fi\n. ./.env\nnode app.js', WARNED),
+        ('if [ "${MODE:-dev}" = dev ]; then . ./.env; fi\nnode app.js', WARNED),
+        ('STAGE=$1\n[ "$STAGE" = dev ] && . ./.env\nnode app.js', WARNED),
+        ('KEY=$(. ./.env; echo "$KEY")\nnode app.js', SILENT),
         ("$DEVELOP && . ./.env\nnode app.js", WARNED),
         ("if [ -f .dev ]; then\n. ./.env\nfi\nnode app.js", WARNED),
         ("env $(cat .env) true\nnode app.js", WARNED),
@@ -63,7 +75,8 @@ def _judge(shop: Checkout, command: str) -> str:
     ],
 )
 def test_a_typed_script_is_refused_only_if_it_certainly_uses_the_wrong_value(shop: Checkout, script, expected) -> None:
-    shop.add({**_FILES, "start.sh": script}, toml=PRODUCTION)
+    files = {**_FILES, ".env.production": "DB_HOST=db.example.com\nSTAGE=live", "start.sh": script}
+    shop.add(files, toml=PRODUCTION)
     assert _judge(shop, "./start.sh") == expected
     assert _judge(shop, "bash start.sh") == expected
     assert shop.deliver("./start.sh").messages == []
@@ -92,6 +105,12 @@ def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, comman
 def test_a_script_in_a_subfolder_is_refused_only_if_it_goes_to_the_files(shop: Checkout, folder, expected) -> None:
     shop.add({**_FILES, "bin/start.sh": f'cd "$(dirname "$0"){folder}"\n. ./.env\nnode app.js'}, toml=PRODUCTION)
     assert _judge(shop, "bin/start.sh") == expected
+
+
+def test_a_script_is_not_warned_of_a_value_that_differs_only_in_its_quotes(shop: Checkout) -> None:
+    files = {".env": 'DB_HOST="db"', ".env.production": "DB_HOST=db", "start.sh": ". ./.env\nnode app.js"}
+    shop.add(files, toml=PRODUCTION)
+    assert _judge(shop, "./start.sh") == SILENT
 
 
 @pytest.mark.external

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
@@ -31,6 +31,7 @@ _COMPUTED: Final = r"""\A["']?[^\s"']*\$+(?:\w+|\{[^}]*\}|\(\w+\))["']?(?:\s|\Z)
 _RESTORES: Final = r"(?s)\b(?:export -p|declare -[px]{2})\b.*\beval\b"
 _ONLY_NAMES: Final = r"s/=|\bcut\b|\bawk -F"
 _QUOTED: Final = r"""\b(?:echo|printf|ssh)\b[^"'\n;&|]*(?:"[^"\n]*|'[^'\n]*)\Z"""
+_IN_SUBSTITUTION: Final = r"=\"?\$+\([^()\n]*\Z"
 _FILE_TEST: Final = r"""(?:if +)?(?:\[\[?|test) +-[efrs] +\S*\.env["']?(?: +\]\]?)?\s*(?:&&|;?\s*then)"""
 _SHELL_OPTIONS: Final = r"\s*(?:set [\w +-]+(?:;|&&)\s*)*"
 _BRANCH: Final = r"\b(?:if|elif|else|case|while|until|for|function|exit)\b|\(\)\s*\{|(?:\]|\btest .*) *(?:&&|\|\|)"
@@ -62,13 +63,25 @@ class ShellLoad(NamedTuple):
     after: str
 
 
-def find_started_load(layout: DotenvLayout, argv: Sequence[str], name: str) -> ShellLoad | None:
-    """Return the line with which a command's own scripts set a variable from the base file."""
+def find_started_load(
+    layout: DotenvLayout, argv: Sequence[str], name: str, environment: Mapping[str, str] | None = None
+) -> ShellLoad | None:
+    """Return the line with which a command's own scripts set a variable from the base file.
+
+    Args:
+        environment: the command's variables. A line that the script skips because of them does not count.
+    """
     file = layout.find_base_file(name)
     scripts = _list_started_scripts(layout, tuple(argv))
     if file is None or not scripts or any(_may_load_profile(layout, script.text) for script in scripts):
         return None
-    return next((load for script in scripts for load in _list_loads(script, file, name)), None)
+    loads = [load for script in scripts for load in _list_loads(script, file, name)]
+    if loads and environment is not None:
+        from .shell_conditions import is_skipped
+
+        code = "\n".join(script.text for script in scripts)
+        loads = [load for load in loads if not is_skipped(load.before, code, environment)]
+    return loads[0] if loads else None
 
 
 def find_certain_load(layout: DotenvLayout, command: Sequence[str], name: str) -> ShellLoad | None:
@@ -161,6 +174,9 @@ def _list_loads(script: Script, file: DotenvFile, name: str) -> Iterator[ShellLo
             before = text[: match.end() - len(command)]
             # A script that tests or saves the variable first means to keep it.
             if re.search(_QUOTED, before) or re.search(rf'(?:-[nz] +|=)"?\$\{{?{name}\b', before):
+                continue
+            # In `KEY=$(. ./.env; echo "$KEY")`, the other variables end with the subshell.
+            if re.search(_IN_SUBSTITUTION, before):
                 continue
 
             is_sourced = pattern == _SOURCING or command.startswith("eval")
