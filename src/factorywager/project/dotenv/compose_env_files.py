@@ -1,0 +1,67 @@
+"""Find the files that a Compose command is told to read in place of ``.env``, and the variables that they set."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from factorywager.project.survey.scripts.command_steps import find_certain_step
+
+from .values import list_used_variables, name_script_reader
+
+if TYPE_CHECKING:
+    from .layout import DotenvLayout
+
+# Those before the subcommand, from `docker compose --help`.
+_OPTIONS_WITH_VALUE: Final = (
+    "-f", "--file", "-p", "--project-name", "--profile", "--env-file", "--project-directory", "--ansi", "--progress",
+    "--parallel",
+)  # fmt: skip
+
+
+def list_replaced_variables(layout: DotenvLayout, argv: Sequence[str], environment: Mapping[str, str]) -> set[str]:
+    """Return the variables to which those files give a value of their own, which the environment would override."""
+    # What a script has exported from .env won over those files before the import too.
+    if name_script_reader(layout, environment):
+        return set()
+
+    own_paths = [file.real_path for file in layout.imported if file.mode is None]
+    names = set()
+    for file in filter(None, map(layout.read_file, _list_env_files(argv, environment))):
+        for name, line in file.lines.items():
+            names.discard(name)  # the last file wins
+            # Such a line needs the variable, as does `API_KEY=${API_KEY}`.
+            if file.real_path in own_paths or line.refers_to_store or name in list_used_variables(line.text):
+                continue
+            names.add(name)
+    return names
+
+
+def _list_env_files(argv: Sequence[str], environment: Mapping[str, str]) -> list[str]:
+    step = find_certain_step(argv)
+    # Bun and launchers such as `pipenv run` may load .env first.
+    if step is None or "run" in step.launchers or os.path.basename(argv[0]).startswith("bun"):
+        return []
+
+    program, *arguments = step.words
+    if program in ("docker", "podman") and "compose" in arguments:
+        arguments = arguments[arguments.index("compose") + 1 :]
+    elif program not in ("docker-compose", "podman-compose"):
+        return []
+
+    paths = list(_list_option_values(arguments)) or environment.get("COMPOSE_ENV_FILES", "").split(",")
+    return [os.path.normpath(os.path.join(step.folder, path)) for path in paths if path]
+
+
+def _list_option_values(arguments: Sequence[str]) -> Iterator[str]:
+    """Yield the values of ``--env-file`` before the subcommand. A later one may belong to a container's command."""
+    remaining = iter(arguments)
+    for word in remaining:
+        if not word.startswith("-"):
+            return
+        option, equals, value = word.partition("=")
+        if option in _OPTIONS_WITH_VALUE and not equals:
+            value = next(remaining, "")
+        if option == "--env-file":
+            yield value

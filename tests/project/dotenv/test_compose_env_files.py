@@ -1,0 +1,55 @@
+"""A Compose stack with another env file or folder keeps its own values and its own project name."""
+
+from __future__ import annotations
+
+import pytest
+
+from .checkout import COMMENT, Checkout
+
+_OTHER = {"conf/vars": "KEY=other\nPORT=2"}
+
+
+@pytest.mark.parametrize(
+    ("command", "is_passed"),
+    [
+        ("docker compose --env-file conf/vars up", False),
+        ("docker --context live compose -f a.yaml --dry-run --env-file=conf/vars up", False),
+        ("COMPOSE_ENV_FILES=.env,conf/vars docker-compose up", False),
+        ("docker compose --env-file .env --env-file conf/vars up", False),
+        ("npm run live", False),
+        ("docker compose up", True),
+        ("docker compose --env-file .env up", True),
+        ("docker compose --env-file conf/vars --env-file .env up", True),
+        ("COMPOSE_ENV_FILES=conf/vars docker compose --env-file .env up", True),
+        ("docker compose --env-file conf/forwarding up", True),
+        ("docker compose --env-file missing up", True),
+        ("docker compose exec app node --env-file conf/vars", True),
+        ("pipenv run docker compose --env-file conf/vars up", True),
+    ],
+)
+def test_a_secret_does_not_override_the_line_of_composes_env_file(shop: Checkout, command, is_passed) -> None:
+    package = '{"scripts": {"live": "docker compose --env-file conf/vars up"}}'
+    shop.add({**COMMENT, **_OTHER, "conf/forwarding": "KEY=${KEY}", "package.json": package}, "compose")
+    delivered = shop.deliver(command)
+    assert ("KEY" in delivered.variables) == is_passed
+    assert delivered.messages == []
+
+
+def test_a_setting_does_not_override_the_env_file_of_a_package_script(shop: Checkout) -> None:
+    package = '{"scripts": {"live": "docker compose --env-file conf/vars up"}}'
+    shop.add({".env": "PORT=1", **_OTHER, "package.json": package}, "compose")
+    assert "PORT" not in shop.deliver("npm run live").variables
+
+
+def test_a_secret_overrides_composes_env_file_if_a_shell_exports_dotenv(shop: Checkout) -> None:
+    shop.add({**COMMENT, **_OTHER}, "compose shell")
+    assert shop.deliver("docker compose --env-file conf/vars up").variables["KEY"] == "dev"
+
+
+@pytest.mark.parametrize("command", ["docker compose -f other/compose.yaml down -v", "make clean"])
+@pytest.mark.parametrize(("loaders", "is_passed"), [("compose", False), ("compose-env-file", True), ("", True)])
+def test_the_project_name_is_left_to_compose_if_it_reads_dotenv(shop: Checkout, command, loaders, is_passed) -> None:
+    shop.add({".env": "COMPOSE_PROJECT_NAME=dev\nPORT=1"}, loaders)
+    variables = shop.deliver(command).variables
+    assert ("COMPOSE_PROJECT_NAME" in variables) == is_passed
+    assert variables["PORT"] == "1"
