@@ -89,3 +89,7 @@ def test_a_blank_that_is_commented_out_gets_the_team_s_value(tmp_path):
 
 def test_removing_a_typed_line_and_running_setup_gives_compose_the_stored_value(tmp_path):
     assert "change a key (pipe)" in check_scenario(tmp_path, "compose", 712998).warned
+
+
+def test_a_profile_s_line_that_is_off_is_named_once_development_gets_a_value(tmp_path):
+    assert "fill a blank (argument)" in check_scenario(tmp_path, "python", 844494).warned

@@ -29,6 +29,7 @@ class Checkout:
         personal: those of them that the person keeps when the team's value changes.
         protected: those of them that need a passphrase.
         messages: the warnings, notes and errors of this step; one list for each command.
+        settled: those of them whose advice has repaired a variable, each with that variable.
         mentioned: what starts have said about typed values.
         known: the differences that have been named or reported, and have not changed since.
         leaks: the production values that have been reported in a development run.
@@ -47,6 +48,7 @@ class Checkout:
         self.personal = set()
         self.protected = set()
         self.messages = []
+        self.settled = set()
         self.mentioned = set()
         self.known = set()
         self.leaks = set()

@@ -117,14 +117,22 @@ class Comparison:
             self.checkout.try_fw(words, difference.expected if needs_value else "", self.inherited)
             self.remaining = self._find_differences()
             if all(each.name != difference.name for each in self.remaining):
+                self._settle_messages(messages, words, difference)
                 return
         if commands:
             self._report("advice", f"after `fw {shlex.join(commands[-1])}`, still {difference}")
+
+    def _settle_messages(self, messages, words, difference):
+        """A message whose advice has worked explains no difference that is left in another environment."""
+        for message in messages:
+            if words in _list_advised_commands([message], difference):
+                self.checkout.settled.add((difference.name, message))
 
     def _find_messages(self, name):
         """What the first command that named the variable said about it."""
         for messages in self.checkout.messages:
             naming = [message for message in messages if mentions(message, name)]
+            naming = [message for message in naming if (name, message) not in self.checkout.settled]
             if name in files.BUILT_FROM:
                 replaced = f"replaces your own value of {files.BUILT_FROM[name]}"
                 naming += [message for message in messages if replaced in message]

@@ -68,6 +68,7 @@ class Project:
         self._comparisons = []
         for person in self.people:
             person.messages.clear()
+            person.settled.clear()
         yield
         have_started = True
         for person in concerned:
