@@ -383,6 +383,17 @@ def test_checklist_reports_a_merge_conflict_in_an_unexposed_entry(load):
     assert "team resolve" in team.alice.read_checklist()[1]
 
 
+@pytest.mark.parametrize("name", ["alice", "carol"], ids=["with a host", "without a host"])
+def test_checklist_names_a_merge_conflict_as_what_stops_a_rotation_that_has_started(load, name):
+    team = load()
+    user = getattr(team, name)
+    user.fw(f"{EXPOSED} --yes", status=NEEDS_ATTENTION)
+    team.alice.fw(f"delete API_KEY {PRODUCTION}")
+    team.make_conflict()
+    resolve = f"team resolve API_KEY MEMBER {PRODUCTION}"
+    assert user.read_checklist()[1] == f"a merge conflict (changed by alice and carol); run `fw {resolve}`"
+
+
 def test_damaged_team_file_line_is_reported_with_a_profile_selected(load):
     team = load(finish)
     team.file.write_text(f"{team.file.read_text()}junk\n")

@@ -86,7 +86,7 @@ class ExposedChecklist:
     def read_state(self) -> ExposedState:
         """Return what is left to do now."""
         status = self._read_status()
-        items = self._list_exposed(status)
+        items = dict.fromkeys(status.exposed, ExposedItem("replace"))
 
         held = self._list_held()
         old_values = self.read_old_values(held)
@@ -103,6 +103,11 @@ class ExposedChecklist:
         stray_items = {ref: ExposedItem("deploy", obstacle=advice) for ref, advice in strays.deployed.items()}
         stray_items |= {ref: ExposedItem("replace", obstacle=advice) for ref, advice in strays.stored.items()}
         items |= {ref: item for ref, item in stray_items.items() if ref not in old_values}
+
+        # No step can be taken until a merge conflict is resolved.
+        for ref, writers in status.conflicts:
+            if ref in items:
+                items[ref] = items[ref]._replace(obstacle=self._advise_resolving(ref, writers))
 
         # The checklist pushes only the values that it has replaced. Other outdated hosts are reported as problems.
         copies_to_push = [copy for copy in old_copies if not replaced.isdisjoint(copy.refs)]
@@ -137,14 +142,6 @@ class ExposedChecklist:
         if status.older is not None:
             raise ConflictError(status.older.message, hint=status.older.hint)
         return status
-
-    def _list_exposed(self, status: TeamStatus) -> dict[Ref, ExposedItem]:
-        """Return the entries that still have an exposed value. A merge conflict must be resolved first."""
-        items = dict.fromkeys(status.exposed, ExposedItem("replace"))
-        for ref, writers in status.conflicts:
-            if ref in items:
-                items[ref] = ExposedItem("replace", obstacle=self._advise_resolving(ref, writers))
-        return items
 
     def _list_held(self) -> list[Journal[RotationRecord]]:
         journals = self._session.run(self._rotations.journals())
