@@ -17,6 +17,7 @@ from .programs import Place
 pytestmark = pytest.mark.external
 
 _A, _B = "https://ada{}@a.example/a/", "https://ada{}@a.example/b/"
+_TOKEN = "madeUp7Qb4Rt9Kp2Vx6Ws8Lm3Zc"
 
 
 @pytest.fixture
@@ -60,6 +61,29 @@ def test_integrate_keeps_and_reports_a_url_password_that_pip_or_uv_would_not_get
     assert f"{file}:{file.read_text().count(chr(10))}: this password stays in plaintext" in said
     assert "made-up" not in said
     assert "madeUp" not in said
+
+
+@pytest.mark.parametrize(
+    ("tool", "text"),
+    [
+        ("pip", "[global]\nindex-url = https://{}@a.example/simple\n"),
+        ("pip", "[global]\nindex-url = https://{}:@a.example/simple\n"),
+        ("uv", 'index-url = "https://{}@a.example/simple"\n'),
+        ("uv", 'constraint-dependencies = ["x @ git+https://{}@a.example/x"]\n'),
+    ],
+)
+def test_integrate_keeps_and_reports_a_token_in_the_place_of_a_url_s_user(place: Place, tool: str, text: str) -> None:
+    file = place.write("pip.conf" if tool == "pip" else "uv.toml", text.format(_TOKEN))
+    said = place.fw("integrate", tool).output
+    assert _TOKEN in file.read_text()
+    assert f"{file}:{file.read_text().count(chr(10))}: this token stays in plaintext" in said
+    assert _TOKEN not in said
+
+
+def test_integrate_does_not_take_a_user_for_a_token_if_it_has_a_password_or_is_a_name(place: Place) -> None:
+    _write_urls(place, f"https://{_TOKEN}:made-up@a.example/a/", "https://gitlab+deploy-token-12345@b.example/")
+    for _ in ("moving", "moved"):
+        assert "stays in plaintext" not in place.fw("integrate pip").output
 
 
 def test_integrate_pip_moves_the_whole_url_password_if_it_contains_an_at_sign(place: Place) -> None:

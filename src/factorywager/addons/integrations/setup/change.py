@@ -53,6 +53,8 @@ class ToolChange(NamedTuple):
         removed: entries and values that leave the files, which can have several values for one entry. Those that are
             not in ``values`` go to the entry's history.
         unmoved: a warning for each credential that stays in plaintext.
+        url_tokens: the same for each URL whose user looks like a token, with its login. It is none if it has a password
+            in the store.
     """
 
     texts: Sequence[str | None]
@@ -63,6 +65,7 @@ class ToolChange(NamedTuple):
     warnings: Sequence[str] = ()
     removed: Sequence[tuple[str, str]] = ()
     unmoved: Sequence[str] = ()
+    url_tokens: Sequence[tuple[str, IndexLogin]] = ()
 
     @property
     def passwords(self) -> dict[tuple[str, str], str]:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final
 from urllib.parse import quote, unquote
 
-from factorywager.addons.integrations.helpers.git import normalize_account
+from factorywager.addons.integrations.helpers.git import is_token, normalize_account
 from factorywager.addons.integrations.passwords import Passwords
 from factorywager.detection.login import decodes_as_utf8
 from factorywager.flow import Flow
@@ -21,13 +21,14 @@ from factorywager.model.reference import SCHEME
 from factorywager.model.shell import quote_argument
 from factorywager.operations import Operations
 
-from .change import IndexLogin, name_passwords, setting_conflict_error
+from .change import IndexLogin, ToolChange, name_passwords, setting_conflict_error
 from .logins import Entry, StoredLogins
 
 _USER: Final = re.compile(r"(https?://)([^:@/\s\"']+)@([^/\s\"']+)([^\s\"']*)")
 # As in pip and uv, the password ends at the last @.
 _LOGIN: Final = re.compile(r"(https?://)([^:@/\s\"']+):([^/\s\"']+)@([^@/\s\"']+)([^\s\"']*)")
 _ANY_PASSWORD: Final = re.compile(r"://[^/\s:]*:[^/\s]+@")
+_ONLY_USER: Final = re.compile(r"(https?://)([^:@/\s\"']+):?@([^@/\s\"']+)([^\s\"']*)")
 _KEY: Final = re.compile(r"""[\s\ufeff"']*(?:--|pip\.)?([\w-]+)["']?\s*[=:](?!//)""")
 _REFERENCE: Final = re.compile(rf"[\s=\"']{SCHEME}")
 _COMMENT: Final = re.compile(r"(?:^|\s)[#;].*", re.DOTALL)
@@ -129,6 +130,35 @@ def describe_unmoved(path: str, text: str, tool: str) -> list[str]:
         for number, line in enumerate(text.splitlines(), 1)
         if _ANY_PASSWORD.search(_COMMENT.sub("", line))
     ]
+
+
+def find_url_tokens(path: str, text: str, tool: str) -> list[tuple[str, IndexLogin]]:
+    """Return each URL such as ``https://TOKEN@host``, with its warning.
+
+    It cannot move: uv takes only a password from ``keyring``, and so does pip before 26.2.
+    """
+    tokens = []
+    for number, line in enumerate(text.splitlines(), 1):
+        warning = f"{path}:{number}: this token stays in plaintext, because only a password can move to the store"
+        hint = f"if the server accepts it as one, write USER:TOKEN@ in the URL, and run `fw integrate {tool}` again"
+        for scheme, user, host, rest in _ONLY_USER.findall(_COMMENT.sub("", line)):
+            if is_token(unquote(user)):
+                tokens.append((f"{warning}; {hint}", IndexLogin(f"{scheme}{host}{rest}", host, unquote(user), None)))
+    return tokens
+
+
+def describe_url_tokens(operations: Operations, change: ToolChange) -> Flow[list[str]]:
+    """Return the warnings of `find_url_tokens`, except for users that have a password, and so only look like tokens."""
+    moving = {login.account for login in change.index_logins if login.password is not None}
+    warnings = []
+    for warning, login in change.url_tokens:
+        # Reading the entry would put the token into the audit log, as its name.
+        users = []
+        for service in (login.host, login.url, f"{login.url}/"):
+            users += yield from Passwords(operations).list_users(service)
+        if login.account not in moving and login.user not in users:
+            warnings.append(warning)
+    return list(dict.fromkeys(warnings))
 
 
 def describe_netrc_logins(tool: str, logins: Sequence[IndexLogin], environment: Mapping[str, str]) -> list[str]:
