@@ -223,7 +223,7 @@ def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
 def check_stored_value(operations: BaseOperations, ref: Ref, version: int | None = None) -> Flow[ValueProblem | None]:
     """Return what the records have against an entry's current value, or one of its versions. It never prompts.
 
-    A protected value that is locked is not recognized.
+    A protected value that is locked is recognized by its stored form, which a restore keeps.
     """
     operations = operations.internally("hint")
     records = yield from read_leak_records(operations)
@@ -234,6 +234,9 @@ def check_stored_value(operations: BaseOperations, ref: Ref, version: int | None
     if stored is None:
         return None
 
+    if is_protected(stored) and (problem := (yield from _check_stored_form(operations, ref, stored, records))):
+        return problem
+
     value = yield from _try_decrypt(operations, ref, stored)
     try:
         if any(leak.matches(value) for leak in records.leaks):
@@ -241,6 +244,24 @@ def check_stored_value(operations: BaseOperations, ref: Ref, version: int | None
         return "was revoked" if records.is_revoked(value) else None
     finally:
         value.wipe()
+
+
+def _check_stored_form(
+    operations: BaseOperations, ref: Ref, stored: Secret, records: LeakRecords
+) -> Flow[ValueProblem | None]:
+    def read(vault: VaultStore) -> Flow[ValueProblem | None]:
+        terms = operations.terms()
+        record = yield from vault.get(_record_ref(ref), terms)
+        if record is not None and any(_matches_stored(leak, stored) for leak in _iter_leaks(_parse_record(record))):
+            return "has leaked"
+        if records.fingerprints is None:
+            return None
+
+        form = records.fingerprints.compute_for_value(stored)
+        revocations = yield from _read_revocations(vault, terms)
+        return "was revoked" if any(form in fields.get("stored", ()) for fields in revocations.values()) else None
+
+    return _with_records(operations, read)
 
 
 def restore_and_check(operations: BaseOperations, ref: Ref, version: int) -> Flow[None]:
@@ -269,9 +290,11 @@ def record_revocation(
         fingerprints = Fingerprints(key)
         if key is None:
             yield from vault.set(_FINGERPRINT_KEY_REF, fingerprints.copy_key(), terms, Options())
-        fields = json.dumps({"format": REVOKED_FORMAT.number, "entry": ref, "at": now})
+        forms = yield from _fingerprint_protected_versions(operations, ref, fingerprints)
+        common = {"format": REVOKED_FORMAT.number, "entry": ref, "at": now}
         names = [fingerprints.compute_for_value(value) for value in values]
-        yield from vault.set_many(REVOKED_SERVICE, {name: Secret(fields) for name in names}, terms, Options())
+        records = {name: Secret(json.dumps(common | {"stored": forms.get(name, [])})) for name in names}
+        yield from vault.set_many(REVOKED_SERVICE, records, terms, Options())
         others = yield from _read_revocations(vault, terms)
         revocations = sorted((fields["at"], name) for name, fields in others.items() if Ref(*fields["entry"]) == ref)
         yield from vault.delete_many(REVOKED_SERVICE, [name for _, name in revocations[:-_MAX_REVOKED]], terms)
@@ -286,6 +309,26 @@ def record_revocation(
         yield from _update_leaks(vault, ref, change, terms)
 
     return _with_records(operations, write)
+
+
+def _fingerprint_protected_versions(
+    operations: BaseOperations, ref: Ref, fingerprints: Fingerprints
+) -> Flow[dict[str, list[str]]]:
+    """Return the fingerprints of the stored forms of a protected entry's versions, by those of their values."""
+    operations = operations.internally("hint")
+    forms: dict[str, list[str]] = {}
+    with suppress(FactoryWagerError):  # the revocation must be recorded, even if the history cannot be read
+        if not (yield from operations.find_protected(ref.service, [ref.name])):
+            return forms
+        for version in (yield from operations.versions(ref)):
+            stored = yield from operations.stored().get_version(ref, version.number)
+            if stored is None:
+                continue
+            form = fingerprints.compute_for_value(stored)
+            value = yield from _try_decrypt(operations, ref, stored)
+            forms.setdefault(fingerprints.compute_for_value(value), []).append(form)
+            value.wipe()
+    return forms
 
 
 def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:

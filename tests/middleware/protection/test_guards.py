@@ -105,6 +105,21 @@ def test_protect_warns_that_a_secret_has_leaked_and_deletes_its_leak_record(stor
     assert run(leaks.list_leaks(Operations(store))) == []
 
 
+@pytest.mark.parametrize("problem", ["has leaked", "was revoked"])
+def test_restore_warns_of_a_leaked_or_revoked_protected_value_without_a_prompt(store, monkeypatch, problem):
+    operations = Operations(store, unlocker=make_unlocker())
+    run(operations.get(LOCKED))  # a rotation has unlocked the key
+    if problem == "has leaked":
+        run(leaks.record_leaks(operations, {LOCKED: "a log"}, 1_700_000_000))
+    run(operations.set(LOCKED, Secret("newer")))
+    run(leaks.record_revocation(operations, LOCKED, [Secret("example")], 1_700_000_001))
+
+    monkeypatch.setattr(Session, "unlock_key", Mock(side_effect=AssertionError))
+    assert problem in fw(f"secret restore fw://{LOCKED} --dry-run").err
+    assert problem in fw(f"secret restore fw://{LOCKED}").err
+    assert "warning" not in fw(f"secret restore fw://{LOCKED}").err
+
+
 def test_protect_project_includes_undeclared_secrets_but_not_settings_or_fw_references(store):
     Path("factorywager.toml").write_text(
         '[project]\nname = "shop"\n[secrets.PORT]\nsecret = false\n[sync.company]\nstore = "memory"\n'
