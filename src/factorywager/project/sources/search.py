@@ -129,6 +129,10 @@ class ChainSearch:
                         value.wipe()  # values that a stronger source had, too
         return lookups
 
+    def start_anew(self) -> ChainSearch:
+        """Return the same search without its answers, to look for a variable under another name."""
+        return ChainSearch(self._sources, self._deadline, self._inheritance)
+
     def _advance(self, lookups: Sequence[ChainLookup]) -> dict[str, list[Declaration]]:
         """Continue every lookup as far as the answers allow; returns the sources that have to answer next."""
         pending: dict[str, list[Declaration]] = {}

@@ -56,11 +56,16 @@ def has_choice(store: str, own: Ref) -> bool:
     return os.path.exists(_locate_record(store, own, "choice"))
 
 
+def record_choice(store: str, own: Ref) -> None:
+    """Let an entry be personal, without a look at the team's."""
+    record_override(store, own, datetime.now(UTC), (), "choice")
+
+
 def copy_choice(store: str, own: Ref, copy: Ref) -> bool:
     """Let an entry's copy be personal if the entry is, although the team has no such entry. Return whether it is."""
     is_chosen = has_choice(store, own)
     if is_chosen:
-        record_override(store, copy, datetime.now(UTC), (), "choice")
+        record_choice(store, copy)
     return is_chosen
 
 

@@ -26,6 +26,8 @@ from factorywager.project.team.checkout import find_readers
 from factorywager.project.team.copies import read_entries, wipe_entries
 from factorywager.project.team.file import list_team_entries
 from factorywager.project.team.overrides import has_choice
+from factorywager.project.team.renamed_values import record_rename
+from factorywager.project.team.sharing import find_personal
 from factorywager.system.git import read_committed_file
 
 if TYPE_CHECKING:
@@ -277,11 +279,22 @@ def retire_variable(session: Session, old: str, kept: Sequence[str]) -> list[str
 
 
 def move_choices(session: Session, moves: Sequence[_Move]) -> None:
-    """Let a value that the user has chosen in place of the team's stay their choice under its new name."""
+    """Let a value that the user has chosen in place of the team's stay their choice, in every checkout."""
     updater = None if session.dry_run else get_team_copy_updater(session)
+    if updater is None:
+        return
+    team_names = {ref.name for ref in list_team_entries()}
     for old, new in moves:
-        if updater is not None and new.operations is old.operations and has_choice(old.operations.name, old.ref):
+        store = old.operations
+        if new.operations is not store:
+            continue
+        if has_choice(store.name, old.ref):
             updater.keep_personal(new.ref)
+
+        # A value that moves to a name which the team does not have was only set aside.
+        is_team_rename = new.ref.service == old.ref.service and new.ref.name in team_names
+        if is_team_rename and store.name != "team" and session.run(find_personal(updater.manifest, store, [old.ref])):
+            record_rename(store.name, old.ref, new.ref.name)
 
 
 def describe_copies(session: Session, variable: str, refs: Collection[Ref]) -> list[str]:
