@@ -20,6 +20,8 @@ ONLY_INHERITED: Final = "has only an inherited value"  # see `team_precedence`
 ONLY_DEVELOPMENT: Final = "has only development's value"  # for these two, see `profile_inheritance`
 ONLY_WEAKER: Final = "has only another profile's value"
 
+RENAME_RECORDS: Final = ("team-copies", "renamed")  # the folder of `team.renamed_values`
+
 NO_VALUE = "has no value"
 NO_FILE = "does not exist"
 _NOT_SET = "is not set"

@@ -14,7 +14,7 @@ from factorywager.errors import StoreError
 from factorywager.model import Ref
 from factorywager.model.home import records_directory
 from factorywager.project.manifest.compiled import Declaration
-from factorywager.project.sources.sources import RENAME_RECORDS
+from factorywager.project.sources.source import RENAME_RECORDS
 from factorywager.system.files.private import create_private, make_private_directory, try_remove
 
 from .entries import find_source
