@@ -54,6 +54,33 @@ def test_deleting_an_app_s_own_secret_never_deletes_the_root_s(alice):
     assert alice.fw("get ROOT_TOKEN").text.strip() == OLD
 
 
+def test_in_a_team_an_app_keeps_its_migrated_value_which_is_shared_only_once_it_is_declared(alice):
+    alice.fw("team init alice")
+    alice.fw("team push ROOT_TOKEN")
+    alice.shell(f"""cd web; echo '{{"ROOT_TOKEN": "{OTHER}"}}' > keys.json; fw migrate --all --keep keys.json""")
+    assert "own = true" in alice.shell("cd web; fw team push ROOT_TOKEN 2>&1 || test $? = 22")
+    assert _read(alice, "ROOT_TOKEN") == OTHER
+
+    _declare(alice, _APP, "ROOT_TOKEN = { own = true }")
+    alice.shell("cd web; fw team push ROOT_TOKEN")
+    assert _read(alice, "ROOT_TOKEN") == OTHER
+
+
+def test_a_copy_of_the_team_s_entry_that_is_left_in_an_app_does_not_hide_the_root_s_value(alice):
+    alice.fw("team init alice")
+    alice.shell("cd web; fw team push TOKEN")
+    _undeclare(alice, _APP)
+    _declare(alice, _ROOT, "TOKEN = {}")
+    alice.fw("set TOKEN", stdin=NEW)
+    assert _read(alice, "TOKEN") == NEW
+
+    # The team's entry may also be one that was shared without a declaration.
+    warning = alice.fw("check").unwrapped.partition("TOKEN comes before your value in web")[2]
+    alice.shell(warning.split("`")[3])
+    assert "comes before" not in alice.fw("check").unwrapped
+    assert _read(alice, "TOKEN") == NEW
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("deletes", [True, False])
 def test_a_secret_moves_to_the_root_and_back_for_a_teammate_who_has_a_copy(alice, tmp_path, deletes):

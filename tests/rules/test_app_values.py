@@ -243,15 +243,6 @@ def test_check_fails_while_a_copy_of_the_example_hides_an_app_s_own_value(tmp_pa
 
 
 @pytest.mark.smoke
-def test_check_names_an_app_s_unshared_value_that_the_root_s_replaces_in_a_team(tmp_path):
-    user = _import(tmp_path)
-    user.fw("team init alice")
-    assert "own = true" not in user.fw("check").unwrapped
-    user.shell(f"cd apps/web; echo '{json.dumps({'SENTRY_TOKEN': LIVE})}' > k.json; fw migrate --all --keep k.json")
-    assert "SENTRY_TOKEN comes before your value in apps/web" in user.fw("check").unwrapped
-
-
-@pytest.mark.smoke
 def test_an_app_without_dotenv_files_gets_its_secret_from_the_root_and_is_checked(tmp_path):
     user = _import(tmp_path)
     user.shell("cp -r apps/web apps/docs; cd apps/docs; rm .env*; sed -i s/web/docs/ package.json")

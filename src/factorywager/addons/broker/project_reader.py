@@ -18,7 +18,7 @@ from factorywager.model.settings import Settings
 from factorywager.operations import Operations, make_offline_middleware
 from factorywager.project.manifest.compiled import Manifest
 from factorywager.project.outcome import ValueStatus, wipe_outcomes
-from factorywager.project.project import Project, load_project
+from factorywager.project.project import Project, load_project, open_manifest
 from factorywager.project.resolver import Resolver
 from factorywager.project.trust import Trust
 from factorywager.stores.registry import PROVIDERS
@@ -41,7 +41,8 @@ class ProjectReader:
         sys.argv[:1] = [handover["program"]]  # so the audit log names this process
         self._profiles: Sequence[str] = handover["profiles"]
         self._directory: str = handover["directory"]
-        self._project = Project(handover["root"], Manifest(handover["manifest"]), handover["digest"], ())
+        manifest = open_manifest(handover["manifest"], self._directory)
+        self._project = Project(handover["root"], manifest, handover["digest"], ())
         self._is_sandboxed = bool(handover.get("contained"))
         # As of the start of the run. This object is made later, perhaps because the user has just allowed a change.
         self._allowed_at, self._known_digests = handover["history"]

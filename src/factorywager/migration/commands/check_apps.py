@@ -110,11 +110,12 @@ def _require_linked(session: Session, app: Resolver) -> None:
 
 
 def describe_ignored_entries(session: Session, app: Resolver) -> list[str]:
-    """Return a warning for each of an app's entries that the root's value replaces, and that was never the team's."""
+    """Return a warning for each of an app's entries that the root's value replaces, except for a deleted one's copy."""
     manifest = app.manifest
     if not (manifest.members and manifest.reads_team):
         return []
-    from factorywager.project.team.known_copies import list_never_copied
+    from factorywager.project.team.file import list_deleted_entries
+    from factorywager.project.team.known_copies import list_unrecorded
 
     own_service = manifest.services[0]
     refs = {
@@ -126,12 +127,15 @@ def describe_ignored_entries(session: Session, app: Resolver) -> list[str]:
         stored = {info.name for info in session.run(session.operations.list(own_service))} if refs else set()
     except FactoryWagerError:  # not every store lists its entries
         return []
-    never_copied = list_never_copied(session.operations.name, [ref for ref in refs if ref.name in stored])
+    ignored = {ref for ref in refs if ref.name in stored}
+    if copies := ignored - list_unrecorded(session.operations.name, ignored):
+        ignored -= copies.intersection(list_deleted_entries(app.project))
     folder = format_path(app.project.directory)
     return [
-        f"the root's {name} comes before your value in {folder}; to use yours, declare it there with `own = true`"
+        f"the root's {name} comes before your value in {folder}; to use yours, declare it there with `own = true`; "
+        f"otherwise, run `{HintBuilder(app.settings).format_exact_command('delete', ref)}`"
         for ref, name in refs.items()
-        if ref in never_copied
+        if ref in ignored
     ]
 
 

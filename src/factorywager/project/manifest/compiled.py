@@ -5,7 +5,7 @@ It is a JSON document with typed views, so that it can be cached and read again 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
@@ -219,10 +219,12 @@ class Manifest:
 
     Args:
         document: made by `effective.compile_files`.
+        was_shared: returns whether the project's team has an entry, or has deleted it.
     """
 
-    def __init__(self, document: Mapping[str, Any]) -> None:
+    def __init__(self, document: Mapping[str, Any], was_shared: Callable[[Ref], bool] = lambda _: False) -> None:
         self.document = document
+        self.was_shared = was_shared
 
     @property
     def project(self) -> str:
@@ -261,9 +263,7 @@ class Manifest:
         home = self._find_home(variable)
         table = self.document["secrets"].get(variable, {})
         if self.members and len(self.declared_at(variable)) == 1:
-            # A teammate still has the app's entry from before the declaration moved. Without a team, nobody else can
-            # have moved it, and the entry is the user's choice, such as one from `fw migrate`.
-            return self._order_by_profile(services[home:] if self.reads_team else services[home:][::-1])
+            return self._order_below_home(variable, services[home:])
         if not table.get("own"):
             return self._services_by_home[home].copy()
 
@@ -274,6 +274,31 @@ class Manifest:
             return ordered
         # `project init` writes `own` for an app that has a different value, which a teammate must still be asked for.
         return [service for service in ordered if service not in services[:home]]
+
+    def _order_below_home(self, variable: str, services: Sequence[str]) -> list[str]:
+        """Return the services of a variable that only the first of these projects declares, strongest first."""
+        home, *apps = services
+        ordered = []
+        for profile in reversed(self.profiles):
+            below = [_name_service(app, profile) for app in reversed(apps)]
+            # The team's entry in an app, and each copy of it, is left over from before the declaration moved. Any other
+            # entry there is the user's choice, such as one from `fw migrate`.
+            left_over = [service for service in below if self._has_shared_entry(variable, service)]
+            chosen = [service for service in below if service not in left_over]
+            ordered += [*chosen, _name_service(home, profile), *left_over]
+        return ordered
+
+    def _has_shared_entry(self, variable: str, service: str) -> bool:
+        if not self.reads_team:
+            return False
+        return any(self.was_shared(Ref(service, name)) for name in (self.declarations[variable].entry, variable))
+
+    def replaces_home(self, variable: str, service: str) -> bool:
+        """Whether a service is that of an app which does not declare a variable, and comes before the root's."""
+        if not self.members or len(self.declared_at(variable)) != 1:
+            return False
+        services = self.services_of(variable)
+        return service in services[: services.index(self.find_home_service(variable))]
 
     def is_home_of(self, variable: str) -> bool:
         """Whether this project has a variable's entries itself, and does not share those of a project above."""
@@ -501,7 +526,7 @@ class Manifest:
                 index + 1 for index, item in enumerate(declaration.chain) if self.sources[item.source]["kind"] in kinds
             )
             secrets[variable] = {**declaration.table, "chain": declaration.table["chain"][: next(ends, None)]}
-        return Manifest({**self.document, "secrets": secrets})
+        return Manifest({**self.document, "secrets": secrets}, self.was_shared)
 
     def find_violated_groups(self, present: Iterable[str], visible: Sequence[str] | None = None) -> list[ViolatedGroup]:
         """The groups whose rule does not hold.

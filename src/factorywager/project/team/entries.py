@@ -1,8 +1,17 @@
-"""Which of the team's entries a variable reads, according to the manifest."""
+"""Which of the team's entries a variable reads, according to the manifest, and which ones the team has."""
 
 from __future__ import annotations
 
+from collections.abc import Container
+from contextlib import suppress
 from typing import TYPE_CHECKING
+
+from factorywager.errors import FactoryWagerError
+from factorywager.model.settings import Settings
+from factorywager.stores.provider import find_store_address
+from factorywager.stores.team import storage
+from factorywager.stores.team.file import STORE, decode_team_file
+from factorywager.stores.team.profiles import list_team_files
 
 if TYPE_CHECKING:
     from factorywager.model import Ref
@@ -24,3 +33,14 @@ def list_team_refs(manifest: Manifest, declaration: Declaration, kind: str = "te
     if source is None or declaration.foreign_entry is not None:
         return []
     return manifest.list_refs(declaration, source, manifest.sources[source].get("service"))
+
+
+def read_line_names(directory: str) -> list[Container[tuple[str, ...]]]:
+    """Return the names of the lines in each of the team's files, also those of deletions. It needs no key."""
+    address = find_store_address(STORE, Settings.current())
+    main = storage.find(address) if address else storage.find_nearest(directory)
+    names: list[Container[tuple[str, ...]]] = []
+    for path in list_team_files(main).values():
+        with suppress(FactoryWagerError):  # whoever reads a value from the file reports it
+            names.append(decode_team_file(storage.read(path)).lines)
+    return names

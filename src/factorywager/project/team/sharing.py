@@ -29,11 +29,12 @@ class Withheld(NamedTuple):
 
     Attributes:
         kind: ``unshared`` if its chain opts out, so that the other side's changes do not reach it either.
+            ``undeclared`` if it is an app's value in place of the root's, which sharing would make a left-over one.
         reason: a clause for the user.
         shadowed: the entry of the value in ``.env``, if the user's is from a ``.local`` file that overrides it.
     """
 
-    kind: Literal["unshared", "personal", "misfiled", "inherited"]
+    kind: Literal["unshared", "personal", "undeclared", "misfiled", "inherited"]
     reason: str
     shadowed: Ref | None = None
 
@@ -55,10 +56,14 @@ def find_withheld(
 
     misfiled = {} if manifest is None else _find_misfiled(manifest)
 
+    undeclared = (yield from _find_undeclared(manifest, own, refs)) if manifest and to_team else set()
+
     withheld = {}
     for ref in refs:
         if ref in unshared:
             withheld[ref] = Withheld("unshared", "its `chain` keeps it out of sharing")
+        elif ref in undeclared:
+            withheld[ref] = Withheld("undeclared", "it replaces the root's value only for you")
         elif ref in misfiled:
             reason = f"it is from {misfiled[ref]}, which may not be development's (see `fw check`)"
             withheld[ref] = Withheld("misfiled", reason)
@@ -91,6 +96,20 @@ def find_personal(manifest: Manifest | None, own: Operations, refs: Collection[R
 def is_inherited(manifest: Manifest, ref: Ref) -> bool:
     """Whether an entry is a weaker profile's than the selected one, so that more people may be able to read it."""
     return manifest.select_service(ref.service) != ref.service
+
+
+def _find_undeclared(manifest: Manifest, own: Operations, refs: Collection[Ref]) -> Flow[set[Ref]]:
+    """Return the entries of an app that come before the root's value of a variable that only the root declares."""
+    undeclared = set()
+    for ref in refs:
+        for declaration in manifest.list_declarations(ref.name):
+            variable = declaration.variable
+            if not manifest.replaces_home(variable, ref.service):
+                continue
+            home = Ref(manifest.find_home_service(variable), declaration.entry)
+            if manifest.was_shared(home) or (yield from own.exists(home)):
+                undeclared.add(ref)
+    return undeclared
 
 
 def _find_misfiled(manifest: Manifest) -> dict[Ref, str]:
