@@ -95,7 +95,8 @@ def build_file_records(plan: MigrationPlan, accesses: Mapping[str, Permissions])
     for step in plan.steps:
         if step.ends_up_stored:
             expires = None if step.expires is None else step.expires.isoformat()
-            note = EntryRecord(step.found.key, step.name, step.state, step.fingerprint, expires)
+            state = "new" if step.name in plan.created_entries else step.state
+            note = EntryRecord(step.found.key, step.name, state, step.fingerprint, expires)
             entries[id(step.source)].append(note)
 
     after = {rewrite.path: rewrite.after for rewrite in plan.rewrites}

@@ -83,12 +83,14 @@ class PrecomputedEdit(NamedTuple):
         contents: the new bytes, by `ValueFile.path`; a file may be absent or unchanged.
         replaceable_entries: entries that may be overwritten without force.
         relinked_lines: the path and variable of each line that changes although its value is stored already.
+        created_entries: those that the caller has just created, and that an undo removes. Their values are not given.
     """
 
     batch: str
     contents: Mapping[str, bytes]
     replaceable_entries: frozenset[str] = frozenset()
     relinked_lines: frozenset[tuple[str | None, str]] = frozenset()
+    created_entries: frozenset[str] = frozenset()
 
 
 class MigrationPlan(NamedTuple):
@@ -149,8 +151,13 @@ class MigrationPlan(NamedTuple):
 
     @property
     def has_changes(self) -> bool:
-        """Whether carrying it out writes an entry or a file."""
-        return bool(self.writes or self.rewrites or self.manifest_changes)
+        """Whether carrying it out writes an entry or a file, or has one to record."""
+        return bool(self.writes or self.rewrites or self.manifest_changes or self.created_entries)
+
+    @property
+    def created_entries(self) -> frozenset[str]:
+        """See `PrecomputedEdit`."""
+        return frozenset() if self.edit is None else self.edit.created_entries
 
 
 def make_plan(
@@ -196,6 +203,10 @@ def make_plan(
     for chosen_value in chosen:
         if (chosen_value.source.path, chosen_value.found.key) in relinked:
             steps.append(MigrationStep(*chosen_value, Secret(b""), "reference", ""))
+            continue
+        if edit is not None and chosen_value.name in edit.created_entries:
+            created = yield from operations.require(Ref(service, chosen_value.name))
+            steps.append(_build_step(chosen_value, created, created, fingerprints))
             continue
         value = (
             _encode_value(chosen_value.found)

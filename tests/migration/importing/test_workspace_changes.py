@@ -14,7 +14,7 @@ from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.middleware.stack import Unlocker
 from factorywager.migration.migrations import Migrator
-from factorywager.model import Ref
+from factorywager.model import Ref, Secret
 from factorywager.model.secret import is_protected
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
@@ -256,7 +256,16 @@ def test_a_copy_does_not_take_over_the_secrets_of_a_deleted_app(copied: Workspac
     assert copied.fw_in("admin", "get API_TOKEN") == WEB
 
 
-def test_a_protected_value_is_copied_only_when_unlocked_and_stays_protected(
+def test_an_undo_removes_the_copy_of_a_binary_value(copied: Workspace) -> None:
+    run(Operations(open_vault()).set(Ref("local.shop.web", "keystore"), Secret(b"\xff\xfe")))
+    before = list_entries()
+    fw("import")
+    assert any("admin" in entry and "keystore" in entry for entry in list_entries())
+    fw("import --undo")
+    assert list_entries() == before
+
+
+def test_a_protected_value_is_copied_only_when_unlocked_and_stays_protected_until_an_undo(
     copied: Workspace, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     protect(open_vault(), "local.shop.web/production", "api-token", LIVE)
@@ -270,6 +279,9 @@ def test_a_protected_value_is_copied_only_when_unlocked_and_stays_protected(
     fw("import")
     assert is_protected(run(Operations(open_vault()).stored().require(Ref("local.shop.admin/production", "api-token"))))
     assert reveal(open_vault(), "local.shop.admin/production", "api-token") == LIVE
+
+    fw("import --undo")
+    assert (copied.read_files(), list_entries()) == before
 
 
 @pytest.mark.parametrize("lines", [[], ["import"]])

@@ -57,8 +57,8 @@ class Separation(NamedTuple):
         """Return the app's own entry for a value, in the same profile."""
         return Ref(self.service + value.ref.service.removeprefix(self.app.manifest.service), value.ref.name)
 
-    def list_unjournaled(self) -> list[CopiedValue]:
-        """Return the values that the jobs leave out: a migration stores only text, and would not protect it."""
+    def list_direct_values(self) -> list[CopiedValue]:
+        """Return the values that the jobs only record: a migration stores only text, and would not protect it."""
         return [value for value in self.copied.values if _read_text(value) is None]
 
 
@@ -78,8 +78,10 @@ def plan_separation(operations: Operations, app: Project, taken: Collection[str]
     raise AssertionError  # the proposals never end
 
 
-def make_jobs(separation: Separation, batch: str, root_changes: Sequence[ManifestChange]) -> list[MigrationJob]:
-    """Return the migrations in their order.
+def make_jobs(
+    separation: Separation, batch: str, root_changes: Sequence[ManifestChange], *, dry_run: bool
+) -> list[MigrationJob]:
+    """Return the migrations in their order. Before a real run, write the values of `list_direct_values`.
 
     Args:
         root_changes: written after the app's manifest, because a listed app counts as no copy.
@@ -91,14 +93,17 @@ def make_jobs(separation: Separation, batch: str, root_changes: Sequence[Manifes
     manifest = ValueFile(format_path(change.path), change.path, registry.by_name("toml"), change.before, ())
 
     by_service: dict[str, list[ChosenValue]] = {}
+    created = [separation.locate_copy(value) for value in separation.list_direct_values()]
     for value in copied.values:
-        if (text := _read_text(value)) is not None:
-            ref = separation.locate_copy(value)
-            by_service.setdefault(ref.service, []).append(
-                ChosenValue(manifest, FoundValue(value.label, text), ref.name)
-            )
-    edit = PrecomputedEdit(batch, {})
-    jobs = [MigrationJob(name, chosen, FileTreatment.REPLACE, edit=edit) for name, chosen in by_service.items()]
+        ref = separation.locate_copy(value)
+        if not (dry_run and ref in created):
+            found = FoundValue(value.label, _read_text(value) or "")
+            by_service.setdefault(ref.service, []).append(ChosenValue(manifest, found, ref.name))
+
+    jobs = []
+    for name, chosen in by_service.items():
+        edit = PrecomputedEdit(batch, {}, created_entries=frozenset(ref.name for ref in created if ref.service == name))
+        jobs.append(MigrationJob(name, chosen, FileTreatment.REPLACE, edit=edit))
 
     contents = {file: _relink(file.raw, separation) for file in _read_dotenv_files(app)}
     if changed := {file: raw for file, raw in contents.items() if raw != file.raw}:

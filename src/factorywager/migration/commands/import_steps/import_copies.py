@@ -154,9 +154,9 @@ def _read_manifest_time(app: Project) -> int:
 def _carry_out(session: Session, migrations: Migrator, separations: Sequence[Separation]) -> list[MigrationProgress]:
     batch = os.urandom(8).hex()
     *others, last = separations
-    jobs = [job for separation in others for job in make_jobs(separation, batch, ())]
+    jobs = [job for separation in others for job in make_jobs(separation, batch, (), dry_run=session.dry_run)]
     listing = plan_listing(last.app.root, [separation.app.directory for separation in separations])
-    jobs += make_jobs(last, batch, [listing] if listing else [])
+    jobs += make_jobs(last, batch, [listing] if listing else [], dry_run=session.dry_run)
     progresses = [MigrationProgress() for _ in jobs]
     copies = [(plan, value) for plan in separations for value in plan.copied.values]
     session.new_services.update(plan.locate_copy(value).service for plan, value in copies)
@@ -165,7 +165,7 @@ def _carry_out(session: Session, migrations: Migrator, separations: Sequence[Sep
         for separation, value in copies:
             _keep_personal(session, separation, value)
         for separation in separations:
-            for value in separation.list_unjournaled():
+            for value in separation.list_direct_values():
                 _write_directly(session, separation, value)
     run_jobs(session, migrations, jobs, progresses)
     if session.dry_run:
