@@ -182,6 +182,15 @@ def test_check_fails_while_the_root_s_value_replaces_a_python_app_s_own(tmp_path
 
 
 @pytest.mark.smoke
+def test_check_fails_if_the_root_s_value_replaces_one_that_a_python_app_has_imported(tmp_path):
+    user = _import(tmp_path, runtime="python")
+    user.shell(f"cd apps/web; rm package.json; sed -i /SENTRY/d .env; echo SENTRY_TOKEN={LIVE} >> .env")
+    user.fw("import --yes")
+    assert "own = true" not in (user.directory / "apps/web/factorywager.toml").read_text()
+    assert "it gets the shared SENTRY_TOKEN in place of its own" in user.fw("check", status=3).unwrapped
+
+
+@pytest.mark.smoke
 def test_a_node_app_s_own_value_replaces_the_root_s_which_another_package_needs(tmp_path):
     user = _import(tmp_path)
     _split(user)

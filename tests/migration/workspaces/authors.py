@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from .checkout import Checkout
-from .files import PRODUCTION, format_lines, write_app, write_package
+from .files import PRODUCTION, format_lines, write_app, write_package, write_python_app
 
 
 class Author:
@@ -20,6 +20,9 @@ class Author:
 
     def add_app(self, folder: str, secrets: Mapping[str, str]) -> None:
         write_app(self.root / folder, secrets)
+
+    def add_python_app(self, folder: str, secrets: Mapping[str, str]) -> None:
+        write_python_app(self.root / folder, secrets)
 
     def copy_app(self, original: str, folder: str) -> None:
         shutil.copytree(self.root / original, self.root / folder)
@@ -60,6 +63,10 @@ class ImportedAuthor(Author):
 
     def add_app(self, folder: str, secrets: Mapping[str, str]) -> None:
         super().add_app(folder, secrets)
+        self.checkout.fw("import --yes")
+
+    def add_python_app(self, folder: str, secrets: Mapping[str, str]) -> None:
+        super().add_python_app(folder, secrets)
         self.checkout.fw("import --yes")
 
     def copy_app(self, original: str, folder: str) -> None:

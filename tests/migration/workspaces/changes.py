@@ -8,7 +8,7 @@ from typing import NamedTuple
 from .authors import Author
 from .files import API, MAIL, PASSWORD, PRODUCTION, ROOT, SENTRY, SIGNING, WEB, make_values
 
-_ADMIN = "apps/admin"
+_ADMIN, _WORKER = "apps/admin", "apps/worker"
 
 
 class Change(NamedTuple):
@@ -33,6 +33,17 @@ def _change_secret(author: Author) -> None:
 
 def _add_app(author: Author) -> None:
     author.add_app(_ADMIN, make_values("admin", PASSWORD, "ADMIN_TOKEN"))
+
+
+def _add_python_apps(author: Author) -> None:
+    """One has its own value for the root's secret, and the other reads the root's."""
+    author.add_python_app(_ADMIN, make_values("admin", PASSWORD, SENTRY))
+    author.add_python_app(_WORKER, make_values("worker", PASSWORD))
+
+
+def _split_secret_in_python_app(author: Author) -> None:
+    author.add_python_app(_WORKER, make_values("worker", PASSWORD))
+    author.override_secret(_WORKER, SENTRY, _make_value("worker", SENTRY))
 
 
 def _copy_app(author: Author) -> None:
@@ -70,6 +81,8 @@ def _split_secret(author: Author) -> None:
 CHANGES = {
     "change-secret": Change([_change_secret]),
     "add-app": Change([_add_app]),
+    "add-python-apps": Change([_add_python_apps]),
+    "split-secret-in-python-app": Change([_split_secret_in_python_app]),
     "copy-app": Change([_copy_app]),
     "rename-app": Change([lambda author: author.move_app(API, "apps/backend")]),
     "move-app": Change([lambda author: author.move_app(API, "services/api")]),

@@ -21,6 +21,18 @@ require("dotenv").config({ path: [...production, ".env", "../../.env"], quiet: t
 const shown = Object.entries(process.env).filter(([name]) => /^[A-Z]+_(NAME|PASSWORD|SECRET|TOKEN)$/.test(name));
 console.log("got " + JSON.stringify({ [require("path").relative("../..", ".")]: Object.fromEntries(shown) }));
 """
+_PYTHON_APP = """
+import json, os, re, sys
+from dotenv import load_dotenv
+
+if sys.argv[1:] == ["production"]:
+    load_dotenv(".env.production")
+    load_dotenv("../../.env.production")
+load_dotenv(".env")
+load_dotenv("../../.env")
+shown = {name: os.environ[name] for name in os.environ if re.fullmatch("[A-Z]+_(NAME|PASSWORD|SECRET|TOKEN)", name)}
+print("got " + json.dumps({os.path.relpath(".", "../.."): shown}))
+"""
 
 
 def make_values(owner: str, *names: str) -> dict[str, str]:
@@ -50,6 +62,16 @@ def write_app(folder: Path, secrets: Mapping[str, str]) -> None:
     folder.mkdir(parents=True)
     (folder / "app.js").write_text(_APP)
     write_package(folder)
+    _write_dotenv(folder, {SETTING: folder.name}, secrets)
+
+
+def write_python_app(folder: Path, secrets: Mapping[str, str]) -> None:
+    """Its package only lets the workspace's tools start it."""
+    folder.mkdir(parents=True)
+    (folder / "app.py").write_text(_PYTHON_APP)
+    (folder / "requirements.txt").write_text("python-dotenv\n")
+    scripts = {"dev": "python app.py", "start": "python app.py production"}
+    (folder / "package.json").write_text(json.dumps({"name": folder.name, "scripts": scripts}))
     _write_dotenv(folder, {SETTING: folder.name}, secrets)
 
 

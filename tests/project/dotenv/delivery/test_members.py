@@ -132,6 +132,32 @@ def test_run_of_turbo_does_not_override_an_app_s_own_secret_with_the_monorepo_ro
     delivered.assert_messages(message)
 
 
+@pytest.mark.parametrize(
+    ("command", "expected"),
+    [("python web/app.py", None), ("uv run python web/app.py", None), ("python tool.py web/app.py", "root")],
+)
+def test_a_python_app_s_script_goes_without_the_root_s_value_for_its_own_variable(
+    shop: Checkout, command: str, expected: str | None
+) -> None:
+    _add_monorepo(shop, "KEY=root # comment", PYTHON, api="", web="KEY=w # reference")
+    shop.write({"web/app.py": "", "tool.py": ""})
+    delivered = shop.deliver(command)
+    assert delivered.variables.get("KEY") == expected
+    delivered.assert_messages(expected and _SHARED.format("web"))
+
+
+@pytest.mark.parametrize(("other_file", "expected"), [("README", None), ("requirements.txt", "root")])
+def test_node_packages_get_the_root_s_value_from_the_preload_if_a_python_app_has_its_own(
+    shop: Checkout, other_file: str, expected: str | None
+) -> None:
+    _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
+    shop.write({"ui/package.json": "{}", f"ui/{other_file}": ""})
+    delivered = shop.deliver("npm run dev --workspaces")
+    assert delivered.variables.get("KEY") == expected
+    assert delivered.variables.get("TURBO_FW_APP_1") == (None if expected else '["ui", {"KEY": "root"}]')
+    delivered.assert_messages(expected and _SHARED.format("web"))
+
+
 def test_run_sets_a_variable_that_an_app_overrides_if_the_shell_or_only_option_gives_it(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
     from_shell = shop.deliver("KEY=mine turbo run dev")

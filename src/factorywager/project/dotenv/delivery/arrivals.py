@@ -35,14 +35,12 @@ class AppNeeds(NamedTuple):
     Attributes:
         values: the plain variables, its own and inherited ones.
         overridden: the variables for which its loader has another value than the root's plain one.
-        separated: those of them that it declares with ``own = true``.
     """
 
     layout: DotenvLayout
     service: str
     values: Mapping[str, str]
     overridden: Collection[str] = ()
-    separated: Collection[str] = ()
 
 
 class Undelivered(NamedTuple):
@@ -82,7 +80,7 @@ class Arrivals:
         directory = layout.table.directory
         self.services[directory] = app.service
         self._needed[directory] = app.values
-        may_preload = self._request.is_for_run and _runs_in_node(layout)
+        may_preload = self._request.is_for_run and runs_in_node(layout)
 
         for name, value in app.values.items():
             is_set = self._plain.get(name) == value
@@ -100,7 +98,8 @@ class Arrivals:
             else:
                 self.missed.add(name)
 
-        if app.separated and layout.loaders and not may_preload:
+        # An app whose loader cannot expand a reference has to start in its own folder.
+        if app.overridden and expands_references(layout) and not may_preload:
             self._add_replaced(app)
 
     def _add_replaced(self, app: AppNeeds) -> None:
@@ -108,7 +107,7 @@ class Arrivals:
         from factorywager.project.survey.scripts.workspaces import has_package
 
         directory = app.layout.table.directory
-        for name in app.separated:
+        for name in app.overridden:
             is_replaced = name in self._plain and not self._drops(app.layout, name, directory)
             # Only a command that starts packages can go without the root's value, and it starts no other app.
             if name not in app.values and (is_replaced or not has_package(directory)):
@@ -131,7 +130,7 @@ class Arrivals:
             for name, value in unlinked.items():
                 if name in self._needed.get(folder, ()) or own_files.find_rivals(name, None):
                     continue
-                if _runs_in_node(layout) and _takes_variable(layout, name, value):
+                if runs_in_node(layout) and _takes_variable(layout, name, value):
                     self.preloaded.setdefault(folder, {})[name] = value
                 elif folder in members and self._drops(layout, name, folder):
                     self._add_missed(layout, name, value, folder)
@@ -191,7 +190,7 @@ def has_other_line(layout: DotenvLayout, name: str) -> bool:
 
 def is_preloaded(root: Resolver, layout: DotenvLayout) -> bool:
     """Whether `fw run` in this project's folder gets the secrets that have no reference past Turborepo."""
-    if TURBO not in layout.table.loaders or not _runs_in_node(layout):
+    if TURBO not in layout.table.loaders or not runs_in_node(layout):
         return False
     if any(loader.ignores_environment for loader in layout.loaders) or not root.project.list_member_folders():
         return False
@@ -204,11 +203,23 @@ def is_preloaded(root: Resolver, layout: DotenvLayout) -> bool:
     return config is not None and not any(task.startswith("//#") for task in config.list_tasks())
 
 
-def _runs_in_node(layout: DotenvLayout) -> bool:
+def runs_in_node(layout: DotenvLayout) -> bool:
     """Whether only Node reads an app's variables, in the app's folder. Nx starts its tasks at the root."""
     if not layout.table.files:
         return os.path.isfile(layout.resolve_path("package.json"))
     return bool(layout.loaders) and all(loader.runtime == NODE and not loader.is_isolated for loader in layout.loaders)
+
+
+def find_node_package(folder: str) -> DotenvLayout | None:
+    """Return the empty layout of a folder without a manifest, if that has a package and no other language's app."""
+    from factorywager.project.survey.scripts.tested_apps import list_app_files
+
+    return DotenvLayout(DotenvTable(folder), folder) if list_app_files(folder) == {"package.json"} else None
+
+
+def expands_references(layout: DotenvLayout) -> bool:
+    """Whether a folder has loaders, and each takes a value from a reference alone."""
+    return bool(layout.loaders) and find_reference_obstacle(layout.loaders, "", has_plain=False) is None
 
 
 def _takes_variable(layout: DotenvLayout, name: str, value: str) -> bool:

@@ -15,6 +15,7 @@ from factorywager.project.manifest.compiled import DotenvTable
 
 from .folders import FolderDelivery, is_reference_enough
 from .member_variables import MemberVariables
+from .unimported_apps import find_unimported_owners
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -74,6 +75,11 @@ class MemberDelivery:
                 else:
                     stored_values = member_plain = yield from self._read_unimported_member(member)
                 member_variables.record_values(member, layout, stored_values, member_plain)
+
+        # An export or the library may stand in for the app's loader.
+        if request.is_for_run and not request.is_trial:
+            for folder, names in find_unimported_owners(self._resolver, shared_values).items():
+                member_variables.record_unimported(folder, names)
 
         self.services |= member_variables.merge_into(plain)
         self._preload_apps(member_variables.find_arrivals(plain), plain)

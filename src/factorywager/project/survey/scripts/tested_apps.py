@@ -7,10 +7,11 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from factorywager.project.dotenv.syntax.loaders import PYTHON
 from factorywager.project.survey.files import NEARBY, Survey, join_paths, list_parents
 
-from .command_steps import Step, split_command
-from .programs import is_test_step
+from .command_steps import Step, find_certain_step, split_command
+from .programs import find_runtime, is_test_step
 from .workspaces import list_selected_packages
 
 _APP_FILES: Final = frozenset(
@@ -56,6 +57,20 @@ def find_app(path: str, root: str) -> str:
         if any(map(os.path.isfile, join_paths(folder, _APP_FILES))):
             return folder
     return root
+
+
+def list_app_files(folder: str) -> set[str]:
+    """Return the names of a folder's files that mark it as an app, such as ``package.json``."""
+    return {name for name in _APP_FILES if os.path.isfile(os.path.join(folder, name))}
+
+
+def find_python_script_app(argv: Sequence[str], root: str) -> str | None:
+    """Return the app of the script in a command that is only ``python SCRIPT``, with any arguments."""
+    step = find_certain_step(argv)
+    if step is None or find_runtime(step.words[0]) != PYTHON:
+        return None
+    script = next((path for path in step.list_paths()[:1] if path.endswith(".py")), None)
+    return None if script is None else find_app(os.path.dirname(script), root)
 
 
 def list_app_test_files(root: str) -> list[str]:

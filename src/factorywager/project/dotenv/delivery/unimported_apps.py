@@ -1,0 +1,43 @@
+"""Find the apps of a monorepo that have no manifest, and whose plaintext ``.env`` has a value of its own."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
+from factorywager.project.dotenv.values import is_sample
+from factorywager.project.location import has_manifest, is_within
+from factorywager.project.survey.scripts.tested_apps import find_app
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.resolver import Resolver
+
+
+def find_unimported_owners(root: Resolver, values: Mapping[str, str]) -> dict[str, list[str]]:
+    """Return, by an app's folder, those of the root's plain variables that would replace a value of the app's."""
+    owners: dict[str, list[str]] = {}
+    for name, value in values.items():
+        layout = root.dotenv.layout_by_variable.get(name)
+        # If the root's file has a loader, that chooses between the lines. A selected profile's value is for every app.
+        if layout is None or layout.loaders or layout.is_set_by_profile(name):
+            continue
+        for file in layout.find_rivals(name, layout.find_primary_file(name)):
+            if _is_unimported_app_s(root, layout, file) and _has_other_value(layout, file, name, value):
+                owners.setdefault(os.path.dirname(file.path), []).append(name)
+    return owners
+
+
+def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile) -> bool:
+    folder, name = os.path.split(file.path)
+    if name not in USUAL_NAMES or file in layout.imported or layout.may_override(file):
+        return False
+    directory = root.project.directory
+    return is_within(folder, directory) and not has_manifest(folder) and find_app(folder, directory) == folder
+
+
+def _has_other_value(layout: DotenvLayout, file: DotenvFile, name: str, value: str) -> bool:
+    line = file.lines[name]
+    return line.form == "value" and line.unquoted != value and not is_sample(layout, line)
