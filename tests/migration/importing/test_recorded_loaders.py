@@ -64,6 +64,10 @@ def test_another_import_keeps_the_name_of_an_earlier_release(shop: ImportProject
     assert "requires" not in manifest["project"]
 
 
+def _with_scripts(*scripts, needs="dotenv"):
+    return {"package.json": json.dumps({"dependencies": {needs: "*"}, "scripts": dict(enumerate(scripts))})}
+
+
 @pytest.mark.parametrize(
     ("names", "others", "files", "rows"),
     [
@@ -77,6 +81,14 @@ def test_another_import_keeps_the_name_of_an_earlier_release(shop: ImportProject
         ("dotenv-expand", [], {"package.json": package("@adonisjs/core")}, "adonis"),
         ("dotenv-cli", [], {"package.json": package("prisma")}, "prisma"),
         ("dotenv-cli", [], {"package.json": package("prisma", "dotenv-cli")}, "dotenv-cli"),
+        ("dotenv-expand", [], {"package.json": '{"keywords": ["@adonisjs/core"]}'}, "dotenv-expand"),
+        ("dotenv-cli", [], {"package.json": package("prisma-json-types-generator")}, "dotenv-cli"),
+        ("dotenv-cli", [], _with_scripts("dotenv node a.js", needs="prisma"), "dotenv-cli"),
+        ("dotenv-cli", [], _with_scripts("dotenv run node a.js", needs="prisma"), "dotenv prisma"),
+        ("dotenv-cli", [], _with_scripts("dotenv run node a.js", "eslint --override-config x"), "dotenv"),
+        ("dotenv-cli", [], _with_scripts("dotenv run node a.js", "rm -f .dotenv-cli"), "dotenv"),
+        ("dotenv-cli", [], _with_scripts("dotenv run --override node a.js"), "dotenv-override"),
+        ("dotenv-cli", [], _with_scripts("dotenv run a", "dotenv run --override b"), "dotenv dotenv-override"),
     ],
 )
 def test_an_earlier_name_becomes_the_row_of_the_tool(tmp_path, names, others, files, rows):

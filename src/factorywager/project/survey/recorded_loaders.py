@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.syntax.loaders import LOADERS, DotenvLoader
@@ -16,6 +17,8 @@ from .files import list_parents, read_folder, read_text, remove_comments
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
+
+    from .packages import PackageManifest
 
 PROCFILE_COMMAND: Final = r"\b(?:(foreman|honcho|overmind|goreman|nf)\b.* (?:start|run|s)\b|(heroku) local).*"
 PROCFILE_LOADERS: Final = {
@@ -28,6 +31,11 @@ PROCFILE_LOADERS: Final = {
 }
 """The row of each program in `PROCFILE_COMMAND`."""
 
+DOTENV_RUN: Final = r"run\b((?: +(?:-f +\S+|--file +\S+|--?\w\S*))*)"
+"""The subcommand of dotenv 18's program, with its options. They end at the command that it starts."""
+
+_DOTENV_CLI_CALL: Final = r"(?<![\w.@-])dotenv(?:-cli)? +(?!run\b)\S"
+_SIGNS_OF_OTHER_TOOLS: Final = {"dotenv-expand": ("@adonisjs/core",), "dotenv-cli": ("prisma", "dotenv run")}
 _OTHER_RUNNERS: Final = ("honcho", "overmind", "goreman", "nf ", "heroku local")
 _PYTHON_FILES: Final = ("requirements", "pyproject.toml", "Pipfile", "setup.")
 _SCRIPTS: Final = ("akefile", "ustfile", ".sh", "package.json")
@@ -37,7 +45,7 @@ _SCRIPT_FOLDERS: Final = ("bin", "scripts", "requirements")
 def read_loaders(table: DotenvTable, top: str) -> list[DotenvLoader]:
     """Return the rows that a table means, without its task runners. No folder above ``top`` is searched."""
     listed = {row.earlier_name: row.name for row in LOADERS.values() if row.listed_file in table.others}
-    names = [listed.get(name) or _identify_tool(name, table, top) for name in table.loaders]
+    names = chain.from_iterable(_identify_tools(listed.get(name, name), table, top) for name in table.loaders)
     return [LOADERS[name] for name in dict.fromkeys(names) if name in LOADERS]
 
 
@@ -64,23 +72,39 @@ def list_listed_files(table: DotenvTable) -> list[str]:
     return sorted(row.listed_file for row in LOADERS.values() if row.listed_file in table.others)
 
 
-def _identify_tool(name: str, table: DotenvTable, top: str) -> str:
-    """Return the row's name for a name in the manifest."""
+def identify_dotenv_run(options: str) -> str:
+    """Return the row's name for the options of `DOTENV_RUN`."""
+    return "dotenv-override" if "--override" in options else "dotenv"
+
+
+def _identify_tools(name: str, table: DotenvTable, top: str) -> list[str]:
+    """Return the names of the rows that a name in the manifest stands for."""
     # Beside the name of another runner, foreman is itself.
     if name == "foreman" and len({*PROCFILE_LOADERS.values()}.intersection(table.loaders)) == 1:
         runners = map(_find_other_runner, _list_scripts(table.directory, top))
-        return next(filter(None, runners), name)
-    if name not in ("dotenv-expand", "dotenv-cli"):
-        return name
+        return [next(filter(None, runners), name)]
+    if name not in _SIGNS_OF_OTHER_TOOLS:
+        return [name]
+    text = read_text(os.path.join(table.directory, "package.json"))
+    if not any(map(text.__contains__, _SIGNS_OF_OTHER_TOOLS[name])):  # so that nothing need be parsed
+        return [name]
+    from .packages import read_package
 
-    package = read_text(os.path.join(table.directory, "package.json"))
+    package = read_package(table.directory)
     if name == "dotenv-expand":
-        return "adonis" if '"@adonisjs/core"' in package else name
-    if re.search(r"dotenv-cli|@fastify/env|\bdotenv -", package):
-        return name
-    if "dotenv run" in package:  # the program of dotenv 18
-        return "dotenv-override" if "--override" in package else "dotenv"
-    return "prisma" if "prisma" in package else name
+        return ["adonis" if "@adonisjs/core" in package.dependencies else name]
+    return _list_tools_for_dotenv_cli(package) or [name]
+
+
+def _list_tools_for_dotenv_cli(package: PackageManifest) -> list[str]:
+    """Return the rows that were recorded as dotenv-cli; none if the package has that tool itself."""
+    commands = "\n".join(package.scripts)
+    if {"dotenv-cli", "@fastify/env"} & package.dependencies.keys() or re.search(_DOTENV_CLI_CALL, commands):
+        return []
+    names = list(map(identify_dotenv_run, re.findall(rf"\bdotenv +{DOTENV_RUN}", commands)))
+    if {"prisma", "@prisma/client"} & package.dependencies.keys():
+        names.append("prisma")
+    return names
 
 
 def _list_scripts(directory: str, top: str) -> Iterator[str]:

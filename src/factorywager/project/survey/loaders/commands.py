@@ -9,7 +9,12 @@ from typing import Final
 
 from factorywager.project.survey.files import Survey, is_makefile, join_paths
 from factorywager.project.survey.packages import read_package
-from factorywager.project.survey.recorded_loaders import PROCFILE_COMMAND, PROCFILE_LOADERS
+from factorywager.project.survey.recorded_loaders import (
+    DOTENV_RUN,
+    PROCFILE_COMMAND,
+    PROCFILE_LOADERS,
+    identify_dotenv_run,
+)
 
 from .code import MODE_FILES, OVERRIDDEN, STANDARD_FILES
 from .paths import parse_dotenv_path
@@ -364,9 +369,9 @@ def _has_node_dotenv_program(survey: Survey, path: str) -> bool:
 
 def _read_dotenv_run(rest: str) -> tuple[str, list[str], None]:
     """The loader of ``dotenv run -f .env.test jest``, whose options end at the command."""
-    options = " ".join(re.findall(r"\Arun((?: +(?:-f +\S+|--file +\S+|--?\w\S*))*)", rest))
+    options = " ".join(re.findall(rf"\A{DOTENV_RUN}", rest))
     files = _split_file_lists(re.findall(rf" (?:-f|--file)(?: +|=){_WORD}", options))
-    return "dotenv-override" if "--override" in options else "dotenv", files, None
+    return identify_dotenv_run(options), files, None
 
 
 def _expand_cascade(files: list[str], options: str) -> list[str]:
