@@ -28,6 +28,7 @@ from factorywager.project.survey.loaders.search import find_uses
 from factorywager.project.survey.loaders.text_readers import is_text_reader
 from factorywager.project.survey.loaders.tools import Tool, identify_shell_tool
 from factorywager.project.survey.loaders.uses import Caveat, LoaderUse
+from factorywager.project.survey.packages import read_package
 from factorywager.project.survey.starts.commands import find_compose_files_with_other_env
 from factorywager.project.survey.starts.compose import read_compose_files
 from factorywager.project.survey.starts.record import BrokenStart
@@ -317,7 +318,7 @@ class RepositorySurvey(Survey):
 
     def _is_loose(self, path: str) -> bool:
         """Whether a turbo.json leaves the filter off, and no script turns it on."""
-        scripts = self.read_text(os.path.join(os.path.dirname(path), "package.json"))
+        scripts = "\n".join(read_package(os.path.dirname(path)).scripts)
         text = self.read_text(path)
         old = '"pipeline"' in text and "passthroughenv" not in text.lower()  # version 1 filters only on request
         loose = re.search(r'(?m)^[ \t{]*"envMode": *"loose"', text) is not None

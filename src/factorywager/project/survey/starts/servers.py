@@ -69,7 +69,8 @@ def find_server_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
         yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
     elif re.fullmatch(r"(?:ecosystem|pm2)(?:\.\w+)*\.(?:[cm]?js|json|ya?ml)", name):
         folder = survey.find_project(os.path.dirname(path))
-        launchers = (survey.read_text(file) for file in join_paths(folder, ["package.json", "Dockerfile", "Procfile"]))
+        texts = map(survey.read_text, join_paths(folder, ["Dockerfile", "Procfile"]))
+        launchers = [*read_package(folder).scripts, *texts]
         if not any(map(PM2_IN_FOREGROUND.search, launchers)):
             yield BrokenStart(PM2, path, list_project_files(survey, path), needs_loader=True, way="pm2")
     elif name.endswith((".conf", ".ini")):
