@@ -84,6 +84,12 @@ def test_add_table_keeps_the_next_table_with_its_comment(newline):
     assert edited == "[a]\n\n[t]\nk = 1\n\n# of b\n[b]\n".replace("\n", newline)
 
 
+@pytest.mark.parametrize("text", ["", "\n", "a = 1\n", "a = 1\n\n", "[a]\n# b\n\n\n"])
+def test_deleting_an_added_table_keeps_the_empty_lines_at_the_end(newline, text):
+    text = text.replace("\n", newline)
+    assert delete_value(add_table(text, ("t", "u"), {"k": 1}), ("t", "u")) == text
+
+
 def test_add_table_fails_below_an_inline_table(newline):
     with pytest.raises(UneditableTomlError):
         add_table(f"t = {{}}{newline}", ("t", "u"), {"k": 1})

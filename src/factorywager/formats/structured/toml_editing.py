@@ -84,7 +84,12 @@ def add_table(
     get_value(expected, path).update(parse_document(pairs))
 
     lines = f"{comment}{format_toml_header(path)}\n{pairs}"
-    return verify_edit(insert_lines(text, find_table_end(text, after), lines), expected)
+    if after:
+        return verify_edit(insert_lines(text, find_table_end(text, after), lines), expected)
+
+    # The empty lines at the end stay, so that `delete_value` gives the same text back.
+    gap = "\n" if text.endswith("\n") else "\n\n"
+    return verify_edit(splice(text, len(text), len(text), f"{gap}{lines}") if text else lines, expected)
 
 
 def insert_items(text: str, path: TomlPath, values: Sequence[object], index: int | None = None) -> str:
