@@ -238,6 +238,14 @@ class Survey:
         return self.find_first(self.list_parents(folder), name)
 
 
+def is_surveyed(path: str, top: str) -> bool:
+    """Whether a survey would find a file. Only the folders on the way to it are read."""
+    folder, name = os.path.split(path)
+    parents = set(list_parents(folder, top))
+    survey = Survey(top, choose_folders=lambda entered: parents.intersection(entered.list_searched_folders()))
+    return name in survey.folders.get(folder, ())
+
+
 def list_parents(folder: str, top: str) -> list[str]:
     """Return a folder and those above it, up to the top. A folder outside the top has no parents."""
     folders = [folder]

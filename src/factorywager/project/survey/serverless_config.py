@@ -12,7 +12,7 @@ from factorywager.errors import CorruptError
 from factorywager.formats.compose import list_values
 from factorywager.formats.structured.yaml_tree import read_documents
 
-from .files import NEARBY, Survey, get_table, join_paths, remove_comments
+from .files import NEARBY, Survey, get_table, is_surveyed, join_paths, remove_comments
 
 SERVERLESS_PLUGIN: Final = "serverless-dotenv-plugin"
 _DATA_FILES: Final = ("serverless.yml", "serverless.yaml", "serverless.json")
@@ -32,7 +32,7 @@ def list_configs(survey: Survey, folder: str) -> Sequence[str]:
 
 def select_needing_line(folder: str, names: Sequence[str]) -> list[str]:
     """Return the variables that the functions of this folder's service get only from a dotenv file."""
-    survey = Survey(folder, NEARBY)
+    survey = Survey(folder, NEARBY._replace(folders=1))
     for path in list_configs(survey, folder):
         service = ServerlessService(survey, path, survey.read_text(path))
         if service.has_plugin(is_installed=False):
@@ -106,11 +106,9 @@ class ServerlessService:
 
     def _read_included(self, name: str) -> Mapping[str, Any]:
         path = os.path.normpath(os.path.join(os.path.dirname(self.path), name))
-        folder, file = os.path.split(path)
-        if file not in self._survey.folders.get(folder, ()):  # it is missing, or outside the repository
-            return {}
         if path not in self._included:
-            self._included[path] = _parse_document(path, self._survey.read_text(path))
+            text = self._survey.read_text(path) if is_surveyed(path, self._survey.top) else ""
+            self._included[path] = _parse_document(path, text)
         return self._included[path]
 
 
