@@ -106,3 +106,22 @@ def test_the_program_of_dotenv_18_gets_the_preload_if_it_was_recorded_as_dotenv_
     files = {".env": "KEY=dev # reference", "package.json": f'{{"scripts": {{"dev": "{script}"}}}}'}
     shop.add(files | TEST_FILE, "dotenv-cli")
     assert ("NODE_OPTIONS" in shop.deliver("npm run dev").variables) == is_preloaded
+
+
+@pytest.mark.parametrize(
+    ("task", "command", "is_preloaded"),
+    [
+        ("node --env-file=.env a.js", "vp run show", True),
+        ("node --env-file=.env a.js", "sh show.sh", True),
+        ("node --env-file=.env a.js", "vp dev", False),
+        ("docker run --env-file=.env shop", "vp run show", False),
+    ],
+)
+def test_a_task_of_vite_plus_gets_the_preload_if_only_vite_was_recorded(shop, task, command, is_preloaded) -> None:
+    files = {
+        ".env": "KEY=dev # reference",
+        "package.json": '{"dependencies": {"vite-plus": "1"}}',
+        "vite.config.ts": f"export default {{ run: {{ tasks: {{ show: {{ command: '{task}' }} }} }} }};",
+    }
+    shop.add(files | TEST_FILE, "vite")
+    assert ("NODE_OPTIONS" in shop.deliver(command).variables) == is_preloaded

@@ -145,6 +145,19 @@ class NearbySurvey:
         return find_lost_variables(survey, " ".join(argv), folder, find_uses(survey))
 
     @cached_property
+    def env_file_tasks(self) -> Sequence[str]:
+        """The commands of the folder's Vite+ tasks if any has ``--env-file``. Version 1.8.5 did not record those."""
+        if '"vite-plus"' not in "".join(self._configuration.values()):  # so that nothing need be read
+            return []
+        survey = Survey(self.table.directory, NEARBY._replace(folders=1))
+        configs = survey.list_files(lambda name: name.startswith("vite.config."))
+        if "--env-file" not in "".join(map(read_text, configs)):  # so that nothing need be imported
+            return []
+        from .loaders.vite_plus import list_task_commands
+
+        return list_task_commands(survey)
+
+    @cached_property
     def compose_words(self) -> set[str]:
         """The words in all of the repository's Compose files; none if it is too large to search."""
         from .compose import is_compose_file

@@ -92,7 +92,7 @@ class ReferenceVariables:
         encoded_value = encode_value(loaders, value, preload=bool(loaders_to_preload))
         if encoded_value is None and name in plain and keeps_dollar(layout, name, value):
             encoded_value = ""  # the plain variable wins over the line
-        if not relies_on_plain and is_loaded_by_node(file.path, request.argv):
+        if not relies_on_plain and self._may_node_load(layout, file):
             can_preload = encode_value([*loaders, LOADERS["node"]], value, preload=True) is not None
             loaders_to_preload.append(LOADERS["node"]._replace(preloadable=can_preload))
 
@@ -105,6 +105,19 @@ class ReferenceVariables:
         self._variables[reference_variable] = encoded_value
         if encoded_value != value:
             self._secrets_to_mask.append((name, encoded_value))
+
+    def _may_node_load(self, layout: DotenvLayout, file: DotenvFile) -> bool:
+        """Whether the command has ``node --env-file`` for a file, or may start a task of Vite+ that has."""
+        argv = self._request.argv
+        if is_loaded_by_node(file.path, argv):
+            return True
+        if LOADERS["node"] in layout.loaders or LOADERS["vite"] not in layout.loaders:
+            return False
+        if not is_loaded_by_node(file.path, layout.nearby.env_file_tasks):
+            return False
+        from factorywager.project.survey.loaders.vite_plus import may_start_task
+
+        return may_start_task(argv)
 
     def _warn_if_unexpanded(
         self, layout: DotenvLayout, file: DotenvFile, name: str, loaders_to_preload: Sequence[DotenvLoader]

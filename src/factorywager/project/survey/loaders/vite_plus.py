@@ -12,6 +12,7 @@ from factorywager.project.dotenv.syntax.lines import get_reference_variable, ind
 from factorywager.project.location import is_within
 from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.packages import PackageManifest
+from factorywager.project.survey.scripts.command_steps import find_certain_step
 from factorywager.project.survey.scripts.package_scripts import find_scripts
 from factorywager.project.survey.scripts.programs import find_runtime
 
@@ -23,6 +24,7 @@ from .uses import Caveat, LoaderUse
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
 _PASSED_TO_ALL: Final = ("NEXT_*", "VERCEL_*")  # docs/config/run.md of vite-plus
 _CACHED_CALL: Final = r"\b(?:vp run|vpr)(?: -\S+)* --cache(?: -\S+)* (\w\S*)"
+_WITHOUT_TASKS: Final = r"(?:vite|vitest|vp (?:dev|build|preview|test|lint|fmt|check))\b"
 _REMEDY: Final = "set `cache: false` or remove `--cache` there, or list it and `FW_*` in the task's `cache.env`"
 _FACT: Final = "a task that Vite+ caches ({evidence}) gets only the variables that it lists"
 _UNLISTED: Final = Caveat(f"{_FACT}; {_REMEDY}", loss=f"{_FACT}; {_REMEDY}, and import again")
@@ -68,6 +70,17 @@ def find_lost_variables(survey: Survey, line: str, folder: str, uses: Sequence[L
         for use in _find_task_uses(survey, task, uses):
             names.update(use.caveat.variables if use.caveat else ())
     return names
+
+
+def list_task_commands(survey: Survey) -> list[str]:
+    """Return the command of each task."""
+    return [task.command for task in _list_tasks(survey, ())]
+
+
+def may_start_task(argv: Sequence[str]) -> bool:
+    """Whether a command may start a task, unlike one such as ``vp dev``."""
+    step = find_certain_step(argv)
+    return step is None or re.match(_WITHOUT_TASKS, step.command) is None
 
 
 def _find_task_uses(survey: Survey, task: _Task, others: Sequence[LoaderUse]) -> Iterator[LoaderUse]:
