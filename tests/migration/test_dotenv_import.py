@@ -126,8 +126,47 @@ def test_declaring_a_copy_of_the_value_in_env_stops_too(shop, line):
 
 
 def test_another_tools_export_is_not_taken_for_a_copy_of_env(shop):
+    write(shop, {".env.test": "PORT=3001\n"})
     shop.fw("import -", stdin=f"DATABASE_URL={LIVE}\n".encode())
     assert start_app(shop) == LIVE
+
+
+@pytest.mark.parametrize("earlier", ["--version", "project init"])
+def test_a_piped_value_that_env_lacks_stops_if_tests_set_the_variable(shop, earlier):
+    write(shop, {".env": "PORT=3000\n", "ci.sh": f"APP_ENV=test '{sys.executable}' app.py"})
+    shop.fw(earlier)
+    export = f"DATABASE_URL={DEVELOPMENT}\nAPI_TOKEN=made-up-9Zk3Vb8\n".encode()
+    assert "put DATABASE_URL in .env and use `fw import .env`" in shop.fw("import -", stdin=export, status=2).unwrapped
+
+    write(shop, {".env": ENV})
+    shop.fw("import .env")
+    shop.fw("import - --except DATABASE_URL", stdin=export)
+    assert start_app(shop) == DEVELOPMENT
+    assert shop.fw("run -- sh ci.sh").text.strip() == TEST
+
+
+def test_a_job_without_env_may_pipe_a_declared_value(shop):
+    (shop.directory / ".env").unlink()
+    write(shop, {"factorywager.toml": '[project]\nservice = "local.shop"\n[secrets.DATABASE_URL]\n'})
+    shop.fw("import -", stdin=f"DATABASE_URL={LIVE}\n".encode())
+    assert start_app(shop) == LIVE
+
+
+def test_an_imported_project_takes_a_piped_value_that_tests_set(shop):
+    write(shop, {".env": "API_TOKEN=made-up-9Zk3Vb8\n"})
+    shop.fw("import")
+    shop.fw("import -", stdin=f"DATABASE_URL={DEVELOPMENT}\n".encode())
+    assert start_app(shop, mode="test") == TEST
+
+
+def test_a_secret_stays_in_a_file_that_nothing_loads_if_tests_set_it(shop):
+    write(shop, {".env": "PORT=3000\n", "db.env": ENV})
+    assert "move the line to .env" in shop.fw("import db.env", status=20).unwrapped
+    assert read(shop, "db.env") == ENV
+
+    write(shop, {".env": ENV, "db.env": "", "ci.sh": f"APP_ENV=test '{sys.executable}' app.py"})
+    shop.fw("import .env")
+    assert shop.fw("run -- sh ci.sh").text.strip() == TEST
 
 
 def test_a_copy_of_the_value_in_env_may_go_to_a_profile(shop):

@@ -9,12 +9,15 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.errors import ArgumentValueError
+from factorywager.formats.structured.toml_editing import get_value, parse_document
+from factorywager.migration.importing.losses import list_test_rivals
 from factorywager.model.paths import format_path, identify_path
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
 from factorywager.project.manifest.compiled import DotenvTable
+from factorywager.project.manifest_file import find_manifest_in
 from factorywager.project.migrated.file_records import FileTreatment
-from factorywager.project.survey.scripts.modes import TEST, is_loaded_in, is_test_path
+from factorywager.project.survey.scripts.modes import is_test_path
 
 from .dotenv_import import is_plain_dotenv
 
@@ -28,7 +31,11 @@ if TYPE_CHECKING:
 
 
 class ValueForTests(NamedTuple):
-    """A variable of a dotenv file, and the path of a file that gives tests another value, such as ``.env.test``."""
+    """A variable of a dotenv file, and the path of a file that gives tests another value, such as ``.env.test``.
+
+    Attributes:
+        file: empty if no dotenv file has the value.
+    """
 
     file: str
     variable: str
@@ -54,21 +61,39 @@ def find_test_values(
 def find_copied_test_values(
     sources: Sequence[ValueFile], declared: Container[str], destination: MigrationDestination
 ) -> Iterator[ValueForTests]:
-    """The same for a pipe or another format that repeats a value of the folder's own files, as `cat .env |` does."""
+    """The same for a pipe or another format, which may repeat a value of the folder's files, as `cat .env |` does."""
     if destination.service != destination.base_service:  # a profile's values, which tests do not get
         return
 
     copies = [value for source in filterfalse(_is_dotenv_file, sources) for value in source.values]
     layout = DotenvLayout(DotenvTable(destination.folder, USUAL_NAMES), destination.folder)
     imported = _list_imported(destination.project)
+    served = _list_served(destination.project, layout, declared)
     for value in copies:
         variable = value.label or value.key
-        base = layout.find_base_file(variable) if variable in declared else None
-        if base is None or identify_path(base.path) in imported:
+        if variable not in declared:
             continue
-        if base.lines[variable].unquoted == value.value:
-            file = format_path(base.path)
-            yield from (ValueForTests(file, variable, path) for path in _list_setters(layout, variable))
+        base = layout.find_base_file(variable)
+        if base is not None and base.lines[variable].unquoted == value.value:
+            setters = () if identify_path(base.path) in imported else _list_setters(layout, variable)
+            yield from (ValueForTests(format_path(base.path), variable, path) for path in setters)
+        elif variable not in served:
+            rivals = list_test_rivals(layout, variable, value.value)
+            yield from (ValueForTests("", variable, rival.path) for rival in rivals)
+
+
+def _list_served(project: Project | None, layout: DotenvLayout, declared: Container[str]) -> Container[str]:
+    """Return the variables for which `fw run` will give tests the right value."""
+    if project is None:
+        return ()
+    file = find_manifest_in(project.directory)
+    tables = {} if file is None else get_value(parse_document(file.text), file.parent_tables)
+    if "dotenv" in tables and "variables" not in tables["dotenv"]:  # it governs the new ones too
+        return declared
+    # A CI job has no file of its own, and stores the project's values in order to give them to its tests.
+    if not layout.imported:
+        return project.manifest.declarations
+    return {name for dotenv in project.manifest.dotenvs for name in dotenv.variables}
 
 
 def _is_dotenv_file(source: ValueFile) -> bool:
@@ -86,8 +111,7 @@ def _list_setters(layout: DotenvLayout, variable: str) -> list[str]:
     if base is None:  # the file is a profile's, which tests do not get
         return []
 
-    rivals = [file for file in layout.find_rivals(variable, base) if is_loaded_in(file.path, folder, {TEST})]
-    paths = [file.path for file in rivals if file.lines[variable].unquoted != base.lines[variable].unquoted]
+    paths = [file.path for file in list_test_rivals(layout, variable, base.lines[variable].unquoted)]
     defaults = layout.nearby.find_default_setters(variable, in_tests=True)
     return [*paths, *(path for path in defaults if is_test_path(path, folder))]
 
@@ -104,9 +128,11 @@ def check_test_values(session: Session, options: Options, test_values: Sequence[
     names = ", ".join(
         dict.fromkeys(value.variable for value in test_values if (value.file, value.setter) == (file, setter))
     )
-    problem = f"under `fw run`, tests would get {names} from {file} instead of {format_path(setter)}"
-    hint = f"use `{get_hint_builder(session).format_store_command('import', file)}`, which keeps them apart"
-    if options.format is not None and not is_plain_dotenv(session, file):  # the import has no --format
+    problem = f"under `fw run`, tests would get {names} from {file or 'the input'} instead of {format_path(setter)}"
+    hint = f"use `{get_hint_builder(session).format_store_command('import', file or '.env')}`, which keeps them apart"
+    if not file:
+        hint = f"put {names} in .env and {hint}; for the other secrets, run this again with `--except NAME`"
+    elif options.format is not None and not is_plain_dotenv(session, file):  # the import has no --format
         hint = f"give {file} a name that ends in .env and use `fw import` with it, which keeps them apart"
     if options.declare:
         raise ArgumentValueError(problem, hint=hint)
