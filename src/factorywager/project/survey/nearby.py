@@ -144,18 +144,22 @@ class NearbySurvey:
         survey = Survey(self._top)
         return find_lost_variables(survey, " ".join(argv), folder, find_uses(survey))
 
-    @cached_property
-    def env_file_tasks(self) -> Sequence[str]:
-        """The commands of the folder's Vite+ tasks if any has ``--env-file``. Version 1.8.5 did not record those."""
-        if '"vite-plus"' not in "".join(self._configuration.values()):  # so that nothing need be read
-            return []
-        survey = Survey(self.table.directory, NEARBY._replace(folders=1))
-        configs = survey.list_files(lambda name: name.startswith("vite.config."))
-        if "--env-file" not in "".join(map(read_text, configs)):  # so that nothing need be imported
+    def list_env_file_tasks(self, argv: Sequence[str]) -> Sequence[str]:
+        """Return the Vite+ tasks that a command may start, if any has ``--env-file``. 1.8.5 did not record those."""
+        if self._env_file_survey is None:
             return []
         from .loaders.vite_plus import list_task_commands
 
-        return list_task_commands(survey)
+        return list_task_commands(self._env_file_survey, argv)
+
+    @cached_property
+    def _env_file_survey(self) -> Survey | None:
+        """The table's folder, if it has Vite+, and ``--env-file`` in its configuration."""
+        if '"vite-plus"' not in "".join(self._configuration.values()):  # so that nothing need be read
+            return None
+        survey = Survey(self.table.directory, NEARBY._replace(folders=1))
+        configs = survey.list_files(lambda name: name.startswith("vite.config."))
+        return survey if "--env-file" in "".join(map(read_text, configs)) else None
 
     @cached_property
     def compose_words(self) -> set[str]:

@@ -113,11 +113,7 @@ class ReferenceVariables:
             return True
         if LOADERS["node"] in layout.loaders or LOADERS["vite"] not in layout.loaders:
             return False
-        if not is_loaded_by_node(file.path, layout.nearby.env_file_tasks):
-            return False
-        from factorywager.project.survey.loaders.vite_plus import may_start_task
-
-        return may_start_task(argv)
+        return is_loaded_by_node(file.path, layout.nearby.list_env_file_tasks(argv))
 
     def _warn_if_unexpanded(
         self, layout: DotenvLayout, file: DotenvFile, name: str, loaders_to_preload: Sequence[DotenvLoader]

@@ -72,15 +72,12 @@ def find_lost_variables(survey: Survey, line: str, folder: str, uses: Sequence[L
     return names
 
 
-def list_task_commands(survey: Survey) -> list[str]:
-    """Return the command of each task."""
-    return [task.command for task in _list_tasks(survey, ())]
-
-
-def may_start_task(argv: Sequence[str]) -> bool:
-    """Whether a command may start a task, unlike one such as ``vp dev``."""
+def list_task_commands(survey: Survey, argv: Sequence[str]) -> list[str]:
+    """Return the commands of the tasks that a command may start. One such as ``vp dev`` starts none."""
     step = find_certain_step(argv)
-    return step is None or re.match(_WITHOUT_TASKS, step.command) is None
+    if step and re.match(_WITHOUT_TASKS, step.command):
+        return []
+    return [task.command for task in _list_tasks(survey, ())]
 
 
 def _find_task_uses(survey: Survey, task: _Task, others: Sequence[LoaderUse]) -> Iterator[LoaderUse]:
