@@ -75,6 +75,11 @@ class Person(User):
         """Whether this checkout has everything that they have seen or fetched."""
         return self.seen | self.fetched <= self.view
 
+    @property
+    def has_dotenv(self):
+        """Whether their clone has a ``.env``, so that production inherits development's secrets there."""
+        return (self.clone / ".env").exists()
+
     def read_branch(self):
         return self.git("branch --show-current").text.strip()
 

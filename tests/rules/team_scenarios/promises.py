@@ -19,6 +19,7 @@ from .files import DEVELOPMENT, PRODUCTION, Entry, find_entry, spell_as_variable
 
 LATER_VALUE = "a removed member or an outsider never reads a later value"
 DEVELOPMENT_VALUE = "production never gets a development value in place of its own"
+INHERITED = "a CI job never gets a development value for production"
 EVERYTHING_WORKS = "everything else works for a member"
 HOST = "the host never goes back"
 DESTINATION = "a destination gets only its own profile, and only while it is linked"
@@ -280,7 +281,10 @@ class Promises:
             return False
         names = person.list_variables()
         entries = [Entry(each, name) for each in (DEVELOPMENT, profile) for name in names]
-        has_values = all(history.list_values(Entry(DEVELOPMENT, name), view) - {None} for name in names)
+        needed = entries
+        if person.has_dotenv:
+            needed = [entry for entry in entries if entry.profile == DEVELOPMENT]
+        has_values = all(history.list_values(entry, view) - {None} for entry in needed)
         return has_values and all(history.is_settled(entry, view) for entry in entries)
 
     def _check_status(self, person, outcome):

@@ -230,6 +230,7 @@ def finish_week(week):
     lead = members[0]
     for entry in week.promises.list_exposed(lead):
         week.report(TO_ROTATE, f"{entry} is still exposed")
+    _complete_production(week, lead)
     steps.deploy(week, lead)
     job = steps.run_ci_job(week, None)
     variables = parse_environment(job.done.text)
@@ -241,6 +242,19 @@ def finish_week(week):
         is_known = week.promises.deployers.get(name, lead.name) in week.history.rosters[-1].list_readers(PRODUCTION)
         if values and is_known and values != {week.read_host().get(name)}:
             week.report(UP_TO_DATE, f"the host does not have the team's {name}")
+
+
+def _complete_production(week, lead):
+    """A job does not start while only development has one of the secrets, so give production its own."""
+    for name in lead.list_variables():
+        entry = Entry(PRODUCTION, name)
+        has_own = week.history.list_values(entry, lead.view) - {None}
+        if not has_own and week.history.list_values(Entry(DEVELOPMENT, name), lead.view) - {None}:
+            week.reached["secret that production lacks"] += 1
+            steps.run_ci_job(week, None)
+            week.require(lead, "set", *entry.words, value=week.draw_value())
+            week.require(lead, "team", "push", *entry.words, "--force")
+            steps.publish(week, lead)
 
 
 def _catch_up_and_tidy(week, person):

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import shutil
 
+from ..user import parse_environment
 from .advice import clear_status, follow_advice
 from .files import DEVELOPMENT, PRODUCTION, Entry, select_profile
 from .person import Person
-from .promises import EVERYTHING_WORKS, NO_LOSS
+from .promises import EVERYTHING_WORKS, INHERITED, NO_LOSS
 from .week import CI
 
 VARIABLES = ("API_KEY", "DB_PASSWORD")  # with values in both profiles; these are never deleted
@@ -344,7 +345,12 @@ def run_ci_job(week, _person):
     job.env["FACTORYWAGER_TEAM_IDENTITY_FILE"] = str(week.root / "ci.key")
     week.git(job, "clone", "-q", str(week.remote), ".")
     week.fw(job, "team", "list", "--json")
-    return start_app(week, job, PRODUCTION)
+    outcome = start_app(week, job, PRODUCTION)
+    variables = parse_environment(outcome.done.text)
+    for name in job.list_variables():
+        if name in variables and not week.promises.is_value_of(PRODUCTION, variables[name]):
+            week.report(INHERITED, f"it got {variables[name]} for {name}")
+    return outcome
 
 
 # --- members ---
