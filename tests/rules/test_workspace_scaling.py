@@ -1,4 +1,4 @@
-"""`setup` and `status` read each app's files a fixed number of times, and `check` parses no recorded response."""
+"""Commands do a fixed amount of work for each app, and `check` parses no recorded response."""
 
 from __future__ import annotations
 
@@ -7,9 +7,11 @@ from unittest.mock import patch
 
 import pytest
 
+from factorywager.project import workspace
 from factorywager.project.dotenv import layout
 from factorywager.project.start_hooks import checkouts
 from factorywager.project.survey import defaults
+from factorywager.stores.team import access
 from harness.in_process import fw
 from harness.monorepo import create_recorded_app, create_workspace
 
@@ -38,6 +40,32 @@ def test_reads_grow_no_faster_than_the_apps(tmp_path: Path, monkeypatch: pytest.
     small = _count_reads(tmp_path / "small", 2, monkeypatch)
     large = _count_reads(tmp_path / "large", 6, monkeypatch)
     assert all(after <= 3 * before for before, after in zip(small, large, strict=True)), (small, large)
+
+
+def _count_workspace_work(folder: Path, apps: int, monkeypatch: pytest.MonkeyPatch) -> dict[str, tuple[int, int]]:
+    """Return how often each command unlocks the team file, and searches for the apps."""
+    create_workspace(folder, apps)
+    monkeypatch.chdir(folder)
+    names = "SERVICE0_TOKEN SERVICE1_TOKEN SERVICE2_TOKEN"
+    for command in ("import --yes", "team init ada", "allow", f"team push --yes {names}"):
+        fw(command)
+
+    counts = {}
+    for command in ("team push --yes", "team pull --yes", "check", "setup", "status", "import --undo --all --yes"):
+        with (
+            patch.object(access, "_decrypt_team_keys", wraps=access._decrypt_team_keys) as unlock,
+            patch.object(workspace, "find_unlisted_manifests", wraps=workspace.find_unlisted_manifests) as search,
+        ):
+            fw(command)
+        counts[command] = unlock.call_count, search.call_count
+    return counts
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_no_app_repeats_the_work_for_the_whole_workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    small = _count_workspace_work(tmp_path / "small", 2, monkeypatch)
+    assert _count_workspace_work(tmp_path / "large", 4, monkeypatch) == small
 
 
 def test_the_search_for_defaults_skips_yaml_data_but_not_a_compose_file(tmp_path: Path) -> None:

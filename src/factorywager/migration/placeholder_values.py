@@ -7,6 +7,7 @@ from contextlib import closing, nullcontext
 from typing import TYPE_CHECKING
 
 from factorywager.errors import CanceledError, FactoryWagerError
+from factorywager.flow.progress import track_search
 from factorywager.model import Ref, Secret
 from factorywager.operations.follow import reject_reserved_service
 from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
@@ -47,7 +48,7 @@ class PlaceholderValues:
 
     def resolve(self, files: Iterable[FileWithPlaceholders]) -> Flow[None]:
         """Fill `delivered`.  The first file with a variable's mark decides its value."""
-        for file in files:
+        for file in track_search(files):
             values = self.delivered.setdefault(file.path, {})
             marks = [mark for mark in file.placeholders if mark.is_declared and mark.variable not in values]
             if file.project is not None and marks:

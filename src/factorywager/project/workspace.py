@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Sequence
+from itertools import repeat
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ConflictError
@@ -52,7 +53,7 @@ def find_apps(project: Project, *, is_thorough: bool = False) -> list[str]:
 def find_apps_below(project: Project) -> list[str]:
     """Return the folders of the apps below a project's own. In an app's folder, nothing is searched."""
     below = os.path.join(project.directory, "")
-    if not any(folder.startswith(below) for folder in project.manifest.members):
+    if not any(map(str.startswith, project.manifest.members, repeat(below))):
         return []
     return [folder for folder in find_apps(project) if folder.startswith(below)]
 

@@ -7,8 +7,8 @@ metadata costs more than a whole `get`.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from .onepassword.store import OnePasswordStore
     from .plugins import Plugins
     from .split import SplitKeyring
+    from .team.store import TeamStore
 
     # `BUILT_IN` names them as strings, and programs such as PyInstaller bundle only what is imported.
     _BUNDLED_STORES: tuple[type[Store], ...] = (
@@ -92,10 +93,40 @@ def open_aws(settings: Settings) -> Store:
     return FieldsStore(store, JsonFields(store))
 
 
+_shared_teams: dict[tuple[str, str | None], TeamStore] | None = None  # by place and key file; see `share_team_stores`
+
+
 def open_team(settings: Settings) -> Store:
     from .team.store import TeamStore
 
-    return TeamStore(find_store_address("team", settings), settings, key_store=open_user_store)
+    place = find_store_address("team", settings)
+    if _shared_teams is None:
+        return TeamStore(place, settings, key_store=open_user_store)
+
+    key = place, settings.team_identity_file
+    if key not in _shared_teams:
+        _shared_teams[key] = TeamStore(place, settings, key_store=open_user_store)
+        _shared_teams[key].is_shared = True
+    return _shared_teams[key]
+
+
+@contextmanager
+def share_team_stores() -> Iterator[None]:
+    """Keep one store open for each team in the block, so that a workspace's apps do not each unlock and check its file.
+
+    This is for commands, not for the library. A store still notices each change of its file.
+    """
+    global _shared_teams  # noqa: PLW0603 - stores are opened in many places, and on other threads
+    outer = _shared_teams
+    shared: dict[tuple[str, str | None], TeamStore] = {}
+    _shared_teams = shared
+    try:
+        yield
+    finally:
+        _shared_teams = outer
+        for store in shared.values():
+            store.is_shared = False
+            store.close()
 
 
 def open_forwarded(settings: Settings) -> Store:

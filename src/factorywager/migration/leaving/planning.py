@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from factorywager.flow.progress import track_search
 from factorywager.migration import drafts
 from factorywager.migration.config_write_back import plan_config_write_back
 from factorywager.migration.mcp.configs import is_mcp_file
@@ -369,7 +370,7 @@ class LeavingPlanner:
         finder = AdditionFinder(self._operations, self._values, dotenvs, self._line_values, elsewhere, self._imports)
 
         additions = []
-        for project in self._list_projects():
+        for project in track_search(self._list_projects()):
             if self._service is None or self._service in project.manifest.services:
                 additions += yield from finder.find_additions(project)
 

@@ -111,7 +111,12 @@ class ServiceGuard:
 
     def covers(self, service: str) -> bool:
         """Whether the manifest names a service, or the one that it is a profile of."""
-        return _is_among(service, self._project_services) or _is_among(service, self._source_services)
+        return _is_among(service, self.named_services)
+
+    @cached_property
+    def named_services(self) -> list[str]:
+        """The services of the project and of its sources, without their profiles."""
+        return [*self._project_services, *self._source_services]
 
     def may_reach(self, service: str) -> bool:
         """Whether the manifest may lead to a service: its project's own, or any once the user has allowed it."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 from contextlib import suppress
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError
@@ -42,5 +43,10 @@ def read_line_names(directory: str) -> list[Container[tuple[str, ...]]]:
     names: list[Container[tuple[str, ...]]] = []
     for path in list_team_files(main).values():
         with suppress(FactoryWagerError):  # whoever reads a value from the file reports it
-            names.append(decode_team_file(storage.read(path)).lines)
+            names.append(decode_team_file(_get_reader(path).read(path)).lines)
     return names
+
+
+@lru_cache(maxsize=16)  # every app of a workspace asks about the same files
+def _get_reader(_path: str) -> storage.RepeatedReader:
+    return storage.RepeatedReader()

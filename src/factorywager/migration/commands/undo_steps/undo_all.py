@@ -25,6 +25,7 @@ from factorywager.project.start_hooks.checkouts import list_former_services
 from factorywager.project.start_hooks.python_hooks import list_python_hooks
 from factorywager.project.workspace import find_original
 from factorywager.records.deletions import record_released
+from factorywager.stores.registry import share_team_stores
 from factorywager.system.files.exchange import Permissions
 
 from .undo_exposure import warn_of_committable
@@ -44,6 +45,7 @@ if TYPE_CHECKING:
     from .undo_scope import UndoOptions, UndoScope
 
 
+@share_team_stores()
 def undo_all(
     session: Session, options: UndoOptions, scope: UndoScope, dry_run_state: DryRunState, values: PlaceholderValues
 ) -> Result[UndoneImport] | None:
@@ -94,7 +96,8 @@ def _plan_files(
     planner = LeavingPlanner(
         session.operations, scope.checkout, imports, values, service=options.service, force=options.force
     )
-    session.run(planner.plan(options.files, dry_run_state.files))
+    with line.show_search_progress(session.output):
+        session.run(planner.plan(options.files, dry_run_state.files))
     return planner
 
 
