@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.cli.registry import find_module_name
+from harness.monorepo import create_workspace
 from harness.stores import enter_bus
 
 pytestmark = [pytest.mark.external, pytest.mark.unmeasured]
@@ -343,7 +344,7 @@ def test_get_and_run_load_no_heavy_module_in_a_project_or_team(env: dict[str, st
     get = _command("get", "API_TOKEN")
     unwanted = DEAR | BUS | CACHE | FACADES | LIBRARY | WRITING_ONLY | {"datetime", "tomllib"}
     stages = [
-        (["import --yes"], {"json"}),
+        (["import --yes"], set()),
         (["team init ada", "allow", "team push --yes"], {"json", "datetime", "factorywager.stores.abilities"}),
     ]
     for lines, needed in stages:
@@ -351,6 +352,19 @@ def test_get_and_run_load_no_heavy_module_in_a_project_or_team(env: dict[str, st
         _imported("\n".join([there, *steps, _RUN]), **env)  # which also compiles the manifest
         for code in (get, _RUN):
             assert _among(_imported(_WATCHED + there + code, **env), unwanted - needed) == []
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+@pytest.mark.parametrize("env", ["vault"], indirect=True)
+def test_run_in_a_workspace_loads_no_unneeded_module(env: dict[str, str], tmp_path: Path) -> None:
+    create_workspace(tmp_path / "shop", 2)
+    root, app = (f"import os; os.chdir({str(tmp_path / path)!r})\n" for path in ("shop", "shop/packages/app0"))
+    _imported("\n".join([root, _command("import", "--yes"), _RUN, app, _RUN]), **env)  # which compiles the manifests
+
+    unwanted = DEAR | {"threading", "factorywager.cli.entries", "factorywager.project.survey.scripts.package_scripts"}
+    assert _among(_imported(root + _RUN, **env), unwanted) == []
+    assert _among(_imported(app + _RUN, **env), unwanted | {"factorywager.project.dotenv.delivery.members"}) == []
 
 
 @pytest.mark.parametrize("env", ["vault"], indirect=True)

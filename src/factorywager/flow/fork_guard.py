@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import sys
 import time
-from threading import get_ident
+from _thread import get_ident
 from typing import Final
 
 from . import forks

@@ -5,7 +5,6 @@ Every `fw run` at the root needs the answer, so it is cached until git's index o
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Collection, Sequence
 from contextlib import suppress
@@ -14,7 +13,7 @@ from typing import Any, Final
 from factorywager.errors import FactoryWagerError
 from factorywager.model.digests import blake2b
 from factorywager.model.home import cache_directory
-from factorywager.system.files.reading import read_trusted_file
+from factorywager.system.files.reading import decode_json, read_trusted_file
 from factorywager.system.repositories import locate_index
 
 from .location import MANIFEST_NAME, PYPROJECT, has_manifest
@@ -120,12 +119,14 @@ def _locate_cache(root: str) -> str | None:
 def _read_cache(root: str) -> dict[str, Any]:
     path = _locate_cache(root)
     with suppress(FactoryWagerError, ValueError, KeyError, TypeError):
-        document = json.loads((path and read_trusted_file(path, _MAX_CACHE_BYTES)) or b"{}")
+        document = decode_json((path and read_trusted_file(path, _MAX_CACHE_BYTES)) or b"{}")
         return {"state": document["state"], "folders": [os.path.normpath(folder) for folder in document["folders"]]}
     return {}
 
 
 def _write_cache(root: str, document: dict[str, Any]) -> None:
+    import json
+
     from factorywager.system.files.private import make_private_directory
     from factorywager.system.files.writing import write_atomically
 

@@ -51,7 +51,9 @@ def _iterate_projects(folder: str | None, selected: Sequence[str]) -> Iterator[P
 
     selected_profiles = tuple(selected)
     # Each item is a directory and the profiles to load it with. The loop appends the items that it discovers.
-    queue: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected_profiles), (folder, ())]
+    queue: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected_profiles)]
+    if selected_profiles:
+        queue.append((folder, ()))
     queued = set(queue)
     for directory, profiles in queue:
         with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest

@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from factorywager.operations import Operations
     from factorywager.project.manifest.compiled import Declaration, Manifest
     from factorywager.project.project import Project
-    from factorywager.project.service_projects import ServiceFinder
 
 LOCAL_STORES: Final = ("secret-service", "keychain", "credential-manager", "vault", "team", "memory")
 """The stores that answer fast enough for a lookup that only improves a message."""
@@ -430,15 +429,7 @@ def find_project(session: Session, service: str) -> Project | None:
     manifest = find_manifest(session)
     if manifest is not None and service in manifest.services:
         return current.project(session)
-    if not may_have_project(get_current_directory()):
-        return None
-    return session.get_cached(_create_service_finder).find_project(service)
-
-
-def _create_service_finder(session: Session) -> ServiceFinder:
-    from factorywager.project.service_projects import ServiceFinder
-
-    return ServiceFinder(session.settings.profiles)
+    return current.find_service_project(session, service)
 
 
 def is_project_service(session: Session, service: str) -> bool:

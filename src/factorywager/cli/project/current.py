@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from factorywager.project.ownership.guard import ServiceGuard
     from factorywager.project.project import Project
     from factorywager.project.resolver import Resolver
+    from factorywager.project.service_projects import ServiceFinder
     from factorywager.project.sources.lease_source import LeaseProvider
 
 
@@ -55,6 +56,21 @@ def add_guard(session: Session, project: Project) -> ServiceGuard:
     guard = ServiceGuard(project, partial(_is_allowed, project))
     session.guards.append(guard)
     return guard
+
+
+def find_service_project(session: Session, service: str) -> Project | None:
+    """This directory's project, loaded for the profile and the app that have a service, if any has."""
+    from factorywager.project.location import get_current_directory, may_have_project
+
+    if not may_have_project(get_current_directory()):
+        return None
+    return session.get_cached(_create_service_finder).find_project(service)
+
+
+def _create_service_finder(session: Session) -> ServiceFinder:
+    from factorywager.project.service_projects import ServiceFinder
+
+    return ServiceFinder(session.settings.profiles)
 
 
 def _is_allowed(project: Project) -> bool:

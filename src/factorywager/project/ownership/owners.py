@@ -10,7 +10,6 @@ its own ``.git`` (`guard.find_ownership`); all other cases are in `claims`.
 
 from __future__ import annotations
 
-import json
 import os
 from typing import Any, Final, Literal, TypeAlias
 
@@ -19,7 +18,7 @@ from factorywager.model.digests import blake2b
 from factorywager.model.home import state_directory
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.stored_format import StoredFormat
-from factorywager.system.files.reading import read_regular_file, read_trusted_file
+from factorywager.system.files.reading import decode_json, read_regular_file, read_trusted_file
 from factorywager.system.repositories import find_worktree_root, resolve_git_file
 
 FORMAT: Final = StoredFormat("the record of a service's owner", 1)
@@ -124,7 +123,7 @@ def read_record_file(path: str) -> dict[str, Any] | None:
     if raw is None:
         return None
     try:
-        record: Any = json.loads(raw.decode())
+        record: Any = decode_json(raw)
         FORMAT.check_version(record["format"])
         stamps = [*record["checkouts"].values(), *record["shared"].values()]
         texts = [record["service"], *record["commits"], *record["remotes"], *(stamp[0] for stamp in stamps)]

@@ -6,7 +6,9 @@ import errno
 import os
 import stat
 import sys
-from typing import TYPE_CHECKING, Final
+from contextlib import suppress
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import AccessDeniedError, ArgumentValueError, PlatformError, TooLongError
 from factorywager.flow.request import Deadline
@@ -170,7 +172,30 @@ def decode_file_text(raw: bytes | bytearray) -> str:
 
     Source: Microsoft's about_Character_Encoding.
     """
-    return raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors="replace")
+    if raw.startswith(_UTF16_BOMS):
+        return raw.decode("utf-16", errors="replace")
+    return raw.removeprefix(BYTE_ORDER_MARK).decode(errors="replace")
+
+
+def decode_json(raw: bytes) -> Any:
+    """`json.loads`, for a UTF-8 file that `fw` has written. Not importing `json` saves 2% of `fw run`'s instructions.
+
+    Raises:
+        ValueError: it is not JSON.
+    """
+    text = raw.decode()
+    options = SimpleNamespace(
+        strict=True, object_hook=None, object_pairs_hook=None, parse_int=int, parse_float=float, parse_constant=float
+    )
+    with suppress(Exception):  # the interpreter's scanner is private, and `json` reports any mistake
+        from _json import make_scanner
+
+        value, end = make_scanner(options)(text, 0)  # type: ignore[arg-type]
+        if end == len(text.rstrip("\n")):
+            return value
+    import json
+
+    return json.loads(text)
 
 
 def decode_losslessly(raw: bytes) -> str:

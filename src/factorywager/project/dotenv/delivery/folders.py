@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from factorywager.project.dotenv.editing.guards import lift_guards
 from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.syntax.lines import GUARD
 from factorywager.project.dotenv.values import list_used_variables, name_script_reader
 
 from .line_reader import LineReader
@@ -90,7 +90,10 @@ class FolderDelivery:
                 self.variables |= dict.fromkeys(reference_variables, "")
 
         # A guard is a suffix of a reference that stops Docker Compose unless `fw` has set one more variable.
-        self.variables |= lift_guards(layout, self._request, self.variables)
+        if any(GUARD in file.text for file in layout.imported):
+            from factorywager.project.dotenv.editing.guards import lift_guards
+
+            self.variables |= lift_guards(layout, self._request, self.variables)
         self._replace_stale(layout, known_values, plain)
         for name, value in plain.items():
             if "$" in value and not self._request.has_caller_value(layout, name):

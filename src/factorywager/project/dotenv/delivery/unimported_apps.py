@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
 from factorywager.project.dotenv.values import is_sample
 from factorywager.project.location import has_manifest, is_within
-from factorywager.project.survey.scripts.tested_apps import find_app
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -35,7 +34,11 @@ def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile)
     if name not in USUAL_NAMES or file in layout.imported or layout.may_override(file):
         return False
     directory = root.project.directory
-    return is_within(folder, directory) and not has_manifest(folder) and find_app(folder, directory) == folder
+    if not is_within(folder, directory) or has_manifest(folder):
+        return False
+    from factorywager.project.survey.scripts.tested_apps import find_app
+
+    return find_app(folder, directory) == folder
 
 
 def _has_other_value(layout: DotenvLayout, file: DotenvFile, name: str, value: str) -> bool:

@@ -42,7 +42,7 @@ def find_modes(
     """
     modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
-    scripts = _find_scripts(short_words, directory)
+    scripts = list_scripts(short_words, directory, with_hooks=False)
     text = " ".join(map(_remove_false_signs, [*short_words, *scripts]))
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
@@ -53,12 +53,13 @@ def find_modes(
     return normalize_modes(modes)
 
 
-def _find_scripts(argv: Sequence[str], directory: str) -> list[str]:
-    if set(argv[:1]).isdisjoint(PACKAGE_MANAGERS):  # saves the import
+def list_scripts(argv: Sequence[str], directory: str, *, with_hooks: bool) -> list[str]:
+    """`package_scripts.find_scripts`, which only a package manager's command needs to import."""
+    if set(argv[:1]).isdisjoint(PACKAGE_MANAGERS):
         return []
     from .package_scripts import find_scripts
 
-    return find_scripts(argv, directory, with_hooks=False)
+    return find_scripts(argv, directory, with_hooks=with_hooks)
 
 
 def _remove_false_signs(text: str) -> str:
@@ -86,7 +87,7 @@ def _find_task_modes(argv: Sequence[str], directory: str, tables: Sequence[Doten
 
 def is_production_build(argv: Sequence[str], directory: str) -> bool:
     """Whether a command makes or serves a build, for which frameworks choose production without showing the mode."""
-    texts = _find_scripts(argv, directory) or [" ".join(argv)]
+    texts = list_scripts(argv, directory, with_hooks=False) or [" ".join(argv)]
     candidates = [text for text in texts if "build" in text or "next start" in text]  # else nothing need be compiled
     return any(re.search(_BUILD, text) for text in candidates)
 
