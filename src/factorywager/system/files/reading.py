@@ -270,6 +270,15 @@ def read_trusted_file(
         os.close(descriptor)
 
 
+def read_status(path: str) -> os.stat_result:
+    """The status of a file that is no link. Opening it makes NFS ask the server, which `os.stat` may not."""
+    descriptor = os.open(path, READ_NOFOLLOW_FLAGS)
+    try:
+        return os.fstat(descriptor)
+    finally:
+        os.close(descriptor)
+
+
 def may_be_planted(path: str, start: str) -> bool:
     """Whether another user may have put a file or directory into a folder above ``start``; see `read_trusted_file`."""
     try:
