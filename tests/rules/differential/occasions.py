@@ -6,7 +6,7 @@ import re
 
 from . import apps, changes, files, teamwork
 from .apps import DEVELOPMENT, PRODUCTION
-from .checkout import Checkout
+from .checkout import Checkout, CommandFailedError
 
 
 def import_project(project):
@@ -141,10 +141,32 @@ def run_ci_job(project, person, environment):
         production = project.list_stored_keys(PRODUCTION)
         is_shared = all(project.is_shared(PRODUCTION, name) and name not in secrets for name in production)
         if production and is_shared and not project.app.names_production:
+            _drop_development_keys(job, secrets)
             for name in production:
                 job.edit_plaintext(PRODUCTION, files.assign, name, project.shared[PRODUCTION, name])
             job.edit_plaintext(PRODUCTION, files.assign, "LOG_LEVEL", "warning")  # git does not have that file
-            project.compare(job, PRODUCTION, inherited=inherited)
+            _deploy_from_job(project, job, inherited)
+
+
+def _drop_development_keys(job, secrets):
+    """A deployment's job has the example and its repository's secrets, and none of the team's for development."""
+    job.edit_plaintext(DEVELOPMENT, lambda _: job.read(".env.example"))
+    for name in files.KEYS:
+        if name in secrets:
+            job.edit_plaintext(DEVELOPMENT, files.assign, name, secrets[name])
+
+
+def _deploy_from_job(project, job, inherited):
+    """The start may stop for a required key that only development has. Giving production a value must help."""
+    comparison = project.compare(job, PRODUCTION, inherited=inherited)
+    if comparison.has_started():
+        return
+    for name in [each.name for each in comparison.remaining if project.is_shared(DEVELOPMENT, each.name)]:
+        value = project.shared[DEVELOPMENT, name]
+        job.fw("set", name, *PRODUCTION.options, stdin=value, variables=inherited)
+        job.edit_plaintext(PRODUCTION, files.assign, name, value)
+    if not project.compare(job, PRODUCTION, inherited=inherited).has_started():
+        raise CommandFailedError("the job does not start with production's own values")
 
 
 def prepare_job(project):
