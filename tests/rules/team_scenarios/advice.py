@@ -17,6 +17,7 @@ _IGNORED = re.compile(
 _FOR_OTHERS = re.compile(r"\bask\b|must (run|finish)", re.IGNORECASE)
 _UNMERGED = re.compile(r"the branch (\S+); wait until that is merged")
 _ADDED_LATER = "if you were added after this commit, merge the main branch"
+_IF_REVERTED = "if that change was discarded or reverted, run `fw team trust`"
 _MAX_DEPTH = 4
 _MAX_ROUNDS = 25
 
@@ -46,6 +47,10 @@ def follow_advice(week, person, outcome, depth=0):
         return False
     words = week.random.choice(commands) if "to keep" in outcome.text else commands[0]
     week.reached[f"advice: {' '.join(word for word in words[:3] if re.fullmatch('[a-z-]+', word))}"] += 1
+    if words[0] == "git" and _IF_REVERTED in outcome.text and _lacks_only_reverted_changes(week, person):
+        person.has_abandoned = True
+        week.require(person, "team", "trust", answer="y")
+        return True
     if words[0] == "git":
         _follow_git(week, person, words[1:])
         return True
@@ -59,6 +64,12 @@ def follow_advice(week, person, outcome, depth=0):
     elif not _FOR_OTHERS.search(result.text):
         week.report(ADVICE, f"`{shlex.join(words)}` fails, and no advice helps")
     return True
+
+
+def _lacks_only_reverted_changes(week, person):
+    """Somebody who uses a commit from before a revert has seen the change again, and no pull brings it."""
+    lacking = (person.seen | person.fetched) - person.view
+    return bool(lacking) and lacking <= week.history.undone
 
 
 def _was_added_later(week, person):

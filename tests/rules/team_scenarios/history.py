@@ -42,12 +42,14 @@ class History:
 
     Attributes:
         reverted: by a roster's index, its new member, if git has undone the addition. They still have the key.
+        undone: the numbers of the changes that `git revert` has undone.
     """
 
     def __init__(self, founder):
         self.changes = []
         self.rosters = [Roster(frozenset([founder]))]
         self.reverted = {}
+        self.undone = set()
 
     def record(self, folder, values, lines, roster):
         if roster is not None:

@@ -96,7 +96,10 @@ class Week:
     # --- git ---
 
     def git(self, person, *words, check=True):
+        before = person.view
         done = person.git(*words, status=None)  # a failure is logged first
+        if words[0] == "revert":
+            self.history.undone |= before - person.view
         if words[0] in ("fetch", "pull"):
             person.update_fetched()
         self._log(person, f"git {shlex.join(words)}", "", done.status)
