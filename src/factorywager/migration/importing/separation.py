@@ -97,8 +97,8 @@ def make_jobs(
     for value in copied.values:
         ref = separation.locate_copy(value)
         if not (dry_run and ref in created):
-            found = FoundValue(value.label, _read_text(value) or "")
-            by_service.setdefault(ref.service, []).append(ChosenValue(manifest, found, ref.name))
+            content = FoundValue(value.label, _read_text(value) or "")
+            by_service.setdefault(ref.service, []).append(ChosenValue(manifest, content, ref.name))
 
     jobs = []
     for name, chosen in by_service.items():

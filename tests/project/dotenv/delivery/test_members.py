@@ -158,6 +158,26 @@ def test_node_packages_get_the_root_s_value_from_the_preload_if_a_python_app_has
     delivered.assert_messages(expected and _SHARED.format("web"))
 
 
+@pytest.mark.parametrize(
+    ("line", "hides", "expected"),
+    [("KEY=w", [], None), ("KEY=", [], "root"), ("KEY=root", [], "root"), ("KEY=w", ["web/.env"], "root")],
+)
+def test_in_an_unimported_app_s_folder_the_root_s_value_yields_to_the_app_s_own(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, line: str, hides: list[str], expected: str | None
+) -> None:
+    shop.add({".env": "KEY=root # comment", "web/requirements.txt": ""}, toml=f"hides = {hides}")
+    shop.write({"web/.env": line})
+    monkeypatch.chdir("web")
+    assert shop.deliver("python app.py").variables.get("KEY") == expected
+
+
+def test_from_the_root_the_preload_lets_an_unimported_node_app_load_its_own_value(shop: Checkout) -> None:
+    shop.add({".env": "KEY=root # comment"})
+    shop.write({"web/.env": "KEY=w", "web/package.json": "{}"})
+    variables = shop.deliver("make dev").variables
+    assert (variables["KEY"], variables["TURBO_FW_APP_1"]) == ("root", '["web", {"KEY": null}]')
+
+
 def test_run_sets_a_variable_that_an_app_overrides_if_the_shell_or_only_option_gives_it(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
     from_shell = shop.deliver("KEY=mine turbo run dev")
