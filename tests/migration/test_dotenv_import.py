@@ -159,14 +159,17 @@ def test_an_imported_project_takes_a_piped_value_that_tests_set(shop):
     assert start_app(shop, mode="test") == TEST
 
 
-def test_a_secret_stays_in_a_file_that_nothing_loads_if_tests_set_it(shop):
-    write(shop, {".env": "PORT=3000\n", "db.env": ENV})
-    assert "move the line to .env" in shop.fw("import db.env", status=20).unwrapped
-    assert read(shop, "db.env") == ENV
+@pytest.mark.parametrize("app", [APP.replace('".env.test"', '".env.test", override=True'), "import os"])
+def test_a_piped_value_is_stored_if_no_loader_would_prefer_it_to_that_of_tests(shop, app):
+    write(shop, {".env": "PORT=3000\n", "app.py": app})
+    shop.fw("import -", stdin=f"DATABASE_URL={DEVELOPMENT}\n".encode())
 
-    write(shop, {".env": ENV, "db.env": "", "ci.sh": f"APP_ENV=test '{sys.executable}' app.py"})
-    shop.fw("import .env")
-    assert shop.fw("run -- sh ci.sh").text.strip() == TEST
+
+def test_a_file_that_nothing_loads_is_imported_and_tests_keep_their_value(shop):
+    write(shop, {".env": "PORT=3000\n", "db.env": ENV})
+    shop.fw("import db.env")
+    assert start_app(shop) == DEVELOPMENT
+    assert start_app(shop, mode="test") == TEST
 
 
 def test_a_copy_of_the_value_in_env_may_go_to_a_profile(shop):

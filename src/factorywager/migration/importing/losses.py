@@ -13,14 +13,12 @@ from typing import TYPE_CHECKING, Final
 from factorywager.formats.classification import rate_randomness
 from factorywager.model.paths import format_path
 from factorywager.model.shell import quote_argument
-from factorywager.project.dotenv.forms import find_reference_obstacle
 from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 from factorywager.project.dotenv.placeholders import find_placeholders
 from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX
-from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS, UNKNOWN
+from factorywager.project.dotenv.syntax.loaders import RUNNERS, UNKNOWN
 from factorywager.project.survey.files import read_text
 from factorywager.project.survey.loaders.bare_exports import list_selected_references, selects_nothing
-from factorywager.project.survey.scripts.modes import TEST, is_loaded_in
 from factorywager.stores.container_volumes import outlives_vault
 
 from .start_warnings import find_container_losses, list_moved_secrets
@@ -69,7 +67,6 @@ def find_losses(
             *_check_containers(plan, layout, file, survey, has_siblings=has_siblings),
             *_check_scripts(layout, file, survey),
             *_check_unread_local(file, moves, survey),
-            *_check_test_files(layout, file, moves, survey),
         ]
         # One line is enough, so the others' reasons come first.
         if not any(set(affected).intersection(names) for affected, _ in findings):
@@ -152,35 +149,6 @@ def _check_unread_local(file: DotenvFile, moves: Sequence[SecretMove], survey: R
             f"but then would; if it should, move the line to {format_path(weaker)}, {_AGAIN}"
         )
         yield words.intersection(comments), reason
-
-
-def _check_test_files(
-    layout: DotenvLayout, file: DotenvFile, moves: Sequence[SecretMove], survey: RepositorySurvey
-) -> _Losses:
-    """A file that nothing loads gets comments, whose variables beat ``.env.test`` in a command such as `make check`."""
-    if layout.loaders or file.mode is not None:
-        return
-    # Only a reference in a file that the app loads is safer.
-    base = layout.resolve_path(".env")
-    loaders = list(filter(None, (LOADERS.get(reader.loader) for reader in survey.find_readers(base))))
-    if not loaders or find_reference_obstacle(loaders, "", has_plain=False):
-        return
-
-    for move in moves:
-        name = move.found.key
-        for rival in list_test_rivals(layout, name, move.found.value):
-            if survey.find_readers(rival.path) and not layout.may_override(rival):
-                reason = (
-                    f"nothing loads {format_path(file.path)}, so under `fw run` tests could get it in place of the "
-                    f"value in {format_path(rival.path)}; move the line to {format_path(base)}, and import that"
-                )
-                yield [name], reason
-
-
-def list_test_rivals(layout: DotenvLayout, name: str, value: str) -> list[DotenvFile]:
-    """Return the files such as ``.env.test`` that give tests another value for a variable."""
-    files = [file for file in layout.find_rivals(name, None) if is_loaded_in(file.path, layout.table.directory, {TEST})]
-    return [file for file in files if file.lines[name].unquoted != value]
 
 
 def _check_bare_exports(

@@ -4,20 +4,22 @@ from __future__ import annotations
 
 import os
 from collections.abc import Container, Iterator, Sequence
+from functools import cache
 from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.errors import ArgumentValueError
 from factorywager.formats.structured.toml_editing import get_value, parse_document
-from factorywager.migration.importing.losses import list_test_rivals
+from factorywager.migration.importing.readers import RepositorySurvey
 from factorywager.model.paths import format_path, identify_path
-from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
+from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
 from factorywager.project.manifest.compiled import DotenvTable
 from factorywager.project.manifest_file import find_manifest_in
 from factorywager.project.migrated.file_records import FileTreatment
-from factorywager.project.survey.scripts.modes import is_test_path
+from factorywager.project.survey.scripts.modes import TEST, is_loaded_in, is_test_path
 
 from .dotenv_import import is_plain_dotenv
 
@@ -69,6 +71,7 @@ def find_copied_test_values(
     layout = DotenvLayout(DotenvTable(destination.folder, USUAL_NAMES), destination.folder)
     imported = _list_imported(destination.project)
     served = _list_served(destination.project, layout, declared)
+    open_survey = cache(lambda: RepositorySurvey(destination.folder))
     for value in copies:
         variable = value.label or value.key
         if variable not in declared:
@@ -78,8 +81,22 @@ def find_copied_test_values(
             setters = () if identify_path(base.path) in imported else _list_setters(layout, variable)
             yield from (ValueForTests(format_path(base.path), variable, path) for path in setters)
         elif variable not in served:
-            rivals = list_test_rivals(layout, variable, value.value)
-            yield from (ValueForTests("", variable, rival.path) for rival in rivals)
+            for rival in _list_test_rivals(layout, variable, value.value):
+                if _loses_to_environment(open_survey(), rival):
+                    yield ValueForTests("", variable, rival.path)
+
+
+def _list_test_rivals(layout: DotenvLayout, name: str, value: str) -> list[DotenvFile]:
+    """Return the files such as ``.env.test`` that give tests another value for a variable."""
+    files = [file for file in layout.find_rivals(name, None) if is_loaded_in(file.path, layout.table.directory, {TEST})]
+    return [file for file in files if file.lines[name].unquoted != value]
+
+
+def _loses_to_environment(survey: RepositorySurvey, file: DotenvFile) -> bool:
+    """Whether a known loader reads a file, and prefers a variable that is set already."""
+    names = {reader.loader for reader in survey.find_readers(file.path)} - {UNKNOWN}
+    loaders = filter(None, map(LOADERS.get, names))
+    return any(not (loader.overrides or loader.ignores_environment) for loader in loaders)
 
 
 def _list_served(project: Project | None, layout: DotenvLayout, declared: Container[str]) -> Container[str]:
@@ -111,7 +128,7 @@ def _list_setters(layout: DotenvLayout, variable: str) -> list[str]:
     if base is None:  # the file is a profile's, which tests do not get
         return []
 
-    paths = [file.path for file in list_test_rivals(layout, variable, base.lines[variable].unquoted)]
+    paths = [file.path for file in _list_test_rivals(layout, variable, base.lines[variable].unquoted)]
     defaults = layout.nearby.find_default_setters(variable, in_tests=True)
     return [*paths, *(path for path in defaults if is_test_path(path, folder))]
 
