@@ -34,6 +34,7 @@ _LOADS_TEST_FILE = {**TEST_FILE, "settings.py": "env.read_env('.env.test')"}
         ({"unit/conftest.py": TEST_DEFAULT["conftest.py"], "live/a.py": ""}, "pytest live", _WITHHELD),
         (TEST_DEFAULT | {"ci.sh": "set -e\npython -m pytest"}, "sh ci.sh", _WITHHELD),
         (TEST_FILE | {"ci.sh": "set -e\npython -m pytest"}, "sh ci.sh", _WITHHELD),
+        (TEST_FILE | {"Makefile": "check: lint\n\tpytest\nlint:\n\truff check"}, "make check", _WITHHELD),
     ],
 )
 def test_a_withheld_secret_needs_no_warning_if_every_step_has_the_tests_value(
@@ -51,6 +52,14 @@ def test_a_script_that_may_not_run_tests_with_their_own_value_gets_the_secret(sh
     delivered = shop.deliver("sh run.sh")
     assert delivered.variables["KEY"] == "dev"
     delivered.assert_messages("note: KEY is also set in conftest.py")
+
+
+@pytest.mark.parametrize(
+    "makefile", ["all:\n\tpytest\n\t./deploy", "all: other\n\tpytest", "-include .env\nall:\n\tpytest"]
+)
+def test_a_target_that_may_need_the_secret_beside_its_tests_gets_it(shop: Checkout, makefile: str) -> None:
+    shop.add(COMMENT | TEST_FILE | {"Makefile": makefile}, DJANGO)
+    assert shop.deliver("make all").variables["KEY"] == "dev"
 
 
 def _write_apps(shop: Checkout) -> None:
