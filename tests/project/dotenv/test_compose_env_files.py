@@ -53,3 +53,28 @@ def test_the_project_name_is_left_to_compose_if_it_reads_dotenv(shop: Checkout, 
     variables = shop.deliver(command).variables
     assert ("COMPOSE_PROJECT_NAME" in variables) == is_passed
     assert variables["PORT"] == "1"
+
+
+@pytest.mark.parametrize(
+    ("command", "is_passed"),
+    [
+        ("printenv COMPOSE_PROJECT_NAME", True),
+        ("sh backup.sh", True),
+        ("python backup.py", True),
+        ("npm run backup", True),
+        ("make backup", True),
+        ("make clean", False),
+    ],
+)
+def test_a_command_that_reads_the_project_name_gets_it(shop: Checkout, command, is_passed) -> None:
+    files = {
+        ".env": "COMPOSE_PROJECT_NAME=dev",
+        "backup.sh": "docker volume inspect ${COMPOSE_PROJECT_NAME}_data",
+        "backup.py": "print(os.environ['COMPOSE_PROJECT_NAME'])",
+        "package.json": '{"scripts": {"backup": "sh backup.sh"}}',
+        "Makefile": "backup:\n\techo $(COMPOSE_PROJECT_NAME)\nclean:\n\tdocker compose -f other/compose.yaml down -v",
+    }
+    shop.add(files, "compose")
+    delivered = shop.deliver(command)
+    assert ("COMPOSE_PROJECT_NAME" in delivered.variables) == is_passed
+    assert delivered.messages == []

@@ -49,6 +49,9 @@ def _judge(shop: Checkout, command: str) -> str:
         ('if [ "$STAGE" = dev ]; then true; fi\n. ./.env\nnode app.js', WARNED),
         ('if [ "${MODE:-dev}" = dev ]; then . ./.env; fi\nnode app.js', WARNED),
         ('STAGE=$1\n[ "$STAGE" = dev ] && . ./.env\nnode app.js', WARNED),
+        ('. "$(dirname "$0")/lib.sh"\n[ "$MODE" = dev ] && . ./.env\nnode app.js', WARNED),
+        ('. "$(dirname "$0")/lib.sh"\n[ -z "$STAGE" ] && . ./.env\nnode app.js', SILENT),
+        ("if [ $STAGE = dev ]; then ps | awk '/x/ { print }'; fi\n. ./.env\nnode app.js", WARNED),
         ('KEY=$(. ./.env; echo "$KEY")\nnode app.js', SILENT),
         ("$DEVELOP && . ./.env\nnode app.js", WARNED),
         ("if [ -f .dev ]; then\n. ./.env\nfi\nnode app.js", WARNED),
@@ -105,6 +108,13 @@ def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, comman
 def test_a_script_in_a_subfolder_is_refused_only_if_it_goes_to_the_files(shop: Checkout, folder, expected) -> None:
     shop.add({**_FILES, "bin/start.sh": f'cd "$(dirname "$0"){folder}"\n. ./.env\nnode app.js'}, toml=PRODUCTION)
     assert _judge(shop, "bin/start.sh") == expected
+
+
+@pytest.mark.parametrize(("first", "expected"), [("export MODE ?= dev", WARNED), ("", SILENT)])
+def test_a_makefiles_variable_may_decide_whether_a_recipe_loads_dotenv(shop: Checkout, first, expected) -> None:
+    makefile = f'{first}\nserve:\n\tif [ "$$MODE" = dev ]; then . ./.env; fi; node app.js\n'
+    shop.add({**_FILES, "Makefile": makefile}, toml=PRODUCTION)
+    assert _judge(shop, "make serve") == expected
 
 
 def test_a_script_is_not_warned_of_a_value_that_differs_only_in_its_quotes(shop: Checkout) -> None:

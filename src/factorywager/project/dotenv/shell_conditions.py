@@ -10,6 +10,7 @@ from typing import Final
 _TEST: Final = r"\[\[? (.*) \]\]?|test (.*)"
 _VARIABLE: Final = r"\$+\{?([A-Za-z_]\w*)(?::-([\w.-]*))?\}?"
 _SET_BY_SHELL: Final = r"BASH\w*|ZSH\w*|OSTYPE|HOSTNAME|E?UID|PWD"
+_UNREAD_SOURCE: Final = r"(?m)(?:^|[;&|{]|\b(?:then|else|do))[ \t]*(?:source|\.) +\"?\$(?!.*(?:/activate|\.env)\b)"
 
 
 def is_skipped(before: str, scripts: str, environment: Mapping[str, str]) -> bool:
@@ -39,8 +40,8 @@ def _list_conditions(before: str) -> list[tuple[str, bool]]:
             blocks[-1].append((rest, True))
         elif keyword in ("fi", "}") and len(blocks) > 1:
             blocks.pop()
-        elif brace := re.search(r"(?<![^\s)])\{(?!\S)", statement):
-            blocks.append(_read_guard(statement[: brace.start()]))
+        elif brace := re.search(r"(?:\A|&&|\|\||\(\)|\Afunction \S+)\s*(\{)(?!\S)", statement):  # unlike awk's
+            blocks.append(_read_guard(statement[: brace.start(1)]))
     return [condition for block in [*blocks, _read_guard(statement)] for condition in block]
 
 
@@ -89,6 +90,11 @@ def _expand(word: str, scripts: str, environment: Mapping[str, str]) -> str | No
 
     # The script may have set the variable, as with `STAGE=$1` or `read STAGE`.
     name = variable[1]
-    if re.fullmatch(_SET_BY_SHELL, name) or re.search(rf"\b{name}:?=|\b(?:read|for|unset) .*\b{name}\b", scripts):
+    assignment = rf"\b{name}:?=|\b(?:read|for|unset) .*\b{name}\b"
+    in_makefile = rf"(?m)(?:^|export |: ){name} *[:?+]?="
+    if re.fullmatch(_SET_BY_SHELL, name) or re.search(assignment, scripts) or re.search(in_makefile, scripts):
+        return None
+    # So may a file that is not among the scripts, as in `. "$DIR/lib.sh"`. It rarely replaces the caller's value.
+    if name not in environment and re.search(_UNREAD_SOURCE, scripts):
         return None
     return environment.get(name) or variable[2] or ""

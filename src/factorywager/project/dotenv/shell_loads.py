@@ -79,9 +79,18 @@ def find_started_load(
     if loads and environment is not None:
         from .shell_conditions import is_skipped
 
-        code = "\n".join(script.text for script in scripts)
+        code = read_started_code(layout, argv)
+        if os.path.basename(argv[0]) == "make":  # it exports the makefile's variables, or expands them itself
+            from factorywager.project.survey.tasks.make_recipes import read_makefile
+
+            code += "\n" + read_makefile(get_current_directory())
         loads = [load for load in loads if not is_skipped(load.before, code, environment)]
     return loads[0] if loads else None
+
+
+def read_started_code(layout: DotenvLayout, argv: Sequence[str]) -> str:
+    """Return the command line, with the package scripts, recipes and shell scripts that it starts."""
+    return "\n".join(script.text for script in _list_started_scripts(layout, tuple(argv)))
 
 
 def find_certain_load(layout: DotenvLayout, command: Sequence[str], name: str) -> ShellLoad | None:
