@@ -1,102 +1,188 @@
-"""A personal value stays personal in other checkouts after a rename, and on another computer after a restore."""
+"""A personal value stays personal, in a Next.js project whose real loader says what the app gets."""
 
 from __future__ import annotations
 
-import shutil
-from pathlib import Path
+import subprocess
+import sys
+from contextlib import chdir, closing
+from unittest.mock import patch
 
 import pytest
 
-from harness.backups import KEY, PUBLIC
+from factorywager.addons.forwarding.collect import add_variables
+from factorywager.addons.forwarding.snapshot import ForwardedSecrets
+from factorywager.errors import BestPracticeWarning
+from factorywager.flow.blocking import run
+from factorywager.migration.checkout import load_project, open_resolver
+from factorywager.operations import Operations
+from factorywager.stores.registry import open_store
 from harness.colleagues import DEVELOPMENT, LIVE
-from rules.local_team import NEEDS_ATTENTION, NEW, OTHER, PRODUCTION, load_team
+from rules.guards.next_project import import_next_project, read_key, start_app
+from rules.local_team import NEW, OTHER, PRODUCTION, load_team
 
 pytestmark = pytest.mark.external
+
+SKIPS = "it is your personal value"
 
 
 @pytest.fixture
 def team(tmp_path_factory):
-    team = load_team(tmp_path_factory)
-    team.alice.fw("allow")
-    return team
+    return load_team(tmp_path_factory, import_next_project)
 
 
-def read_checkout(team):
-    return {path: path.read_bytes() for path in team.directory.glob("factorywager*")}
+def choose_value(member, way):
+    if way == "set":
+        done = member.answer("set API_KEY", OTHER, "mine")
+    elif way == "setup":
+        (member.directory / ".env").write_text(f"API_KEY={OTHER}\n")
+        done = member.answer("setup", "mine")
+    else:
+        (member.directory / way).write_text(f"API_KEY={OTHER}\n")
+        done = member.fw(f"import --yes {way}")
+        assert "imported for you only" in done.err
+    assert done.status == 0, done
 
 
-def switch_to(checkout):
-    for path, contents in checkout.items():
-        path.write_bytes(contents)
+@pytest.mark.parametrize("way", ["set", "setup", ".env", ".env.local", ".env.production"])
+def test_a_personal_value_survives_a_team_change_and_is_pushed_only_with_force(team, way):
+    options = PRODUCTION if way == ".env.production" else ""
+    choose_value(team.carol, way)
+    team.alice.share(NEW, options)
+    assert read_key(team.carol, options) == (OTHER, "")
+    team.carol.fw(f"team pull API_KEY {options}", status=22)
+    assert "to share your personal value" in team.carol.fw(f"team push API_KEY {options}", status=22).unwrapped
+    team.carol.fw(f"team push API_KEY --force {options}")
+    assert team.alice.read(options) == OTHER
 
 
-@pytest.mark.parametrize(("options", "values"), [("", [OTHER, LIVE]), (PRODUCTION, [DEVELOPMENT, OTHER])])
-def test_a_checkout_from_before_a_rename_still_gets_the_personal_value(team, options, values):
-    team.alice.fw(f"delete api-key --store vault --yes {PRODUCTION}")  # her copy
-    team.alice.answer(f"set API_KEY {options}", OTHER, "mine")
-    before = read_checkout(team)
-    team.alice.answer("rename API_KEY SHOP_KEY", "y")
-    team.alice.answer("rename SHOP_KEY STORE_KEY", "y")
-    switch_to(before)
-    assert [team.alice.read(profile, "API_KEY") for profile in ("", PRODUCTION)] == values
-    assert team.carol.read("", "API_KEY") == DEVELOPMENT
+def test_setting_a_personal_value_again_silences_the_warning_about_a_team_change(team):
+    team.carol.fw("set API_KEY", stdin=OTHER)
+    team.alice.share(NEW, "")
+    assert "enter it again at `fw set API_KEY`" in read_key(team.carol)[1]
+    team.carol.answer("set API_KEY", OTHER)
+    assert read_key(team.carol) == (OTHER, "")
 
 
-def test_a_host_does_not_get_a_renamed_personal_value_from_an_older_checkout(team):
-    team.alice.answer(f"set API_KEY {PRODUCTION}", OTHER, "mine")
-    before = read_checkout(team)
-    team.alice.answer("rename API_KEY SHOP_KEY", "y")
-    switch_to(before)
-    team.alice.fw("team trust --yes")  # or a push skips the secret, because this checkout is the older one
-    team.alice.fw("push")
-    assert [path.read_text() for path in (team.root / "host").iterdir()] == [LIVE]
+def test_team_push_explains_how_to_share_a_dotenv_value_that_env_local_overrides(team):
+    with (team.directory / ".env").open("a") as file:
+        file.write(f"MAIL_TOKEN={NEW}\n")
+    (team.directory / ".env.local").write_text(f"MAIL_TOKEN={OTHER}\n")
+    team.alice.fw("import --yes")
+    screen = " ".join(team.alice.answer("team push").err.split())
+    team.alice.fw(screen.partition("the value that it overrides")[2].split("`")[1].removeprefix("fw "))
+    assert team.carol.read("", "MAIL_TOKEN") == NEW
+    seen, messages = start_app(team.alice)
+    assert (seen["MAIL_TOKEN"], messages) == (OTHER, "")
 
 
-def test_an_older_checkout_gets_the_team_s_value_once_the_renamed_one_is_no_longer_personal(team):
-    team.alice.answer("set API_KEY", OTHER, "mine")
-    before = read_checkout(team)
-    team.alice.answer("rename API_KEY SHOP_KEY", "y")
-    team.alice.fw("team push SHOP_KEY --force")
-    switch_to(before)
-    assert team.alice.read("", "API_KEY") == DEVELOPMENT
+def test_dotenv_line_overridden_by_env_local_resolves_to_the_teams_latest_value(team):
+    choose_value(team.carol, ".env.local")
+    team.alice.share(NEW, "")
+    assert read_key(team.carol, NODE_ENV="test") == (NEW, "")
+    (team.directory / ".env.local").unlink()
+    team.carol.fw("delete API_KEY --yes")
+    assert read_key(team.carol) == (NEW, "")
 
 
-def test_a_new_secret_with_the_old_name_does_not_get_the_renamed_personal_value(team):
-    team.alice.answer("set API_KEY", OTHER, "mine")
-    team.alice.answer("rename API_KEY SHOP_KEY", "y")
-    team.manifest.write_text(team.manifest.read_text() + "\n[secrets.API_KEY]\n")
+def test_undo_all_writes_the_team_s_value_to_an_overridden_line(team):
+    choose_value(team.alice, ".env.local")
     team.carol.fw("set API_KEY --store team", stdin=NEW)
-    assert team.alice.read("", "API_KEY") == NEW
+    team.alice.fw("import --undo --all")
+    assert NEW in (team.directory / ".env").read_text()
+    assert OTHER in (team.directory / ".env.local").read_text()
 
 
-def test_a_personal_value_that_is_set_aside_gives_way_to_the_team_s(team):
-    team.alice.answer("set API_KEY", OTHER, "mine")
-    team.alice.fw("rename API_KEY spare")
-    assert team.alice.read("", "API_KEY") == DEVELOPMENT
+def test_forwarded_secrets_include_the_teams_value_for_a_line_that_env_local_overrides(team):
+    choose_value(team.carol, ".env.local")
+    team.alice.share(NEW, "")
+    snapshot = ForwardedSecrets()
+    with (
+        patch.dict("os.environ", team.carol.env, clear=True),
+        chdir(team.directory),
+        closing(Operations(open_store())) as operations,
+        closing(open_resolver(operations, load_project(str(team.directory)))) as resolver,
+        pytest.warns(BestPracticeWarning, match="personal"),
+    ):
+        run(add_variables(snapshot, resolver, ["API_KEY"]))
+    assert {value.reveal() for value in snapshot.values.values()} == {OTHER, NEW}
 
 
-@pytest.mark.parametrize("is_value_lost", [True, False], ids=["missing", "same"])
-def test_team_push_skips_a_personal_value_after_a_restore(team, is_value_lost):
-    backup, key = team.root / "saved.age", team.root / "key"
-    key.write_text(f"{KEY}\n")
-    team.alice.answer("set API_KEY", OTHER, "mine")
-    team.alice.fw(f"store backup --to {PUBLIC}", backup)
-    if is_value_lost:
-        team.alice.fw("delete api-key --store vault --yes")
-    shutil.rmtree(Path(team.alice.home, "fw", "team-copies"))
-
-    team.alice.fw("store restore", backup, "--key", key)
-    assert "personal" in team.alice.fw("team push --yes", status=NEEDS_ATTENTION).output
-    assert team.carol.read("", "API_KEY") == DEVELOPMENT
+def test_run_warns_if_a_formerly_overridden_line_hides_the_stored_value(team):
+    choose_value(team.carol, ".env.local")
+    (team.directory / ".env.local").unlink()
+    assert "run `fw setup` at a terminal" in read_key(team.carol)[1]
+    team.carol.answer("setup", "y")
+    assert read_key(team.carol) == (OTHER, "")
 
 
-def test_a_restore_does_not_make_a_newer_value_personal(team):
-    backup, key = team.root / "saved.age", team.root / "key"
-    key.write_text(f"{KEY}\n")
-    team.alice.answer("set API_KEY", OTHER, "mine")
-    team.alice.fw(f"store backup --to {PUBLIC}", backup)
-    team.alice.fw("set API_KEY", stdin=NEW)
+def test_the_overridden_line_warning_does_not_raise_under_w_error(team):
+    choose_value(team.carol, ".env.local")
+    (team.directory / ".env.local").unlink()
+    argv = [sys.executable, "-W", "error", "-c", "import factorywager; factorywager.load()"]
+    done = subprocess.run(argv, cwd=team.directory, env=team.carol.env, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    assert "used to override" in done.stderr, done.stderr
 
-    team.alice.fw("store restore", backup, "--key", key)
-    team.alice.fw("team push --yes")
-    assert team.carol.read("", "API_KEY") == NEW
+
+def test_a_setting_that_is_made_a_secret_again_is_required_and_shared_as_usual(team):
+    with (team.directory / ".env").open("a") as file:
+        file.write(f"MAIL_TOKEN={OTHER}\n")
+    team.carol.fw("import --except MAIL_TOKEN")
+    assert "now requires MAIL_TOKEN" in team.carol.answer("import --only MAIL_TOKEN").unwrapped
+    assert "personal" not in team.carol.answer("team push", "y").unwrapped
+
+
+@pytest.mark.parametrize("way", ["set", "import"])
+def test_a_new_personal_secret_is_not_required_of_other_members(team, way):
+    if way == "set":
+        team.carol.answer("set TUNNEL_TOKEN", OTHER, "mine")
+    else:
+        (team.directory / ".env.local").write_text(f"TUNNEL_TOKEN={OTHER}\n")
+        assert "as optional" in team.carol.answer("import", "y").err
+    assert start_app(team.carol)[0]["TUNNEL_TOKEN"] == OTHER
+    assert SKIPS in team.carol.answer("team push").unwrapped
+    for path in team.directory.glob(".env*"):
+        path.unlink()
+    (team.directory / ".env.example").write_text("API_KEY=\n")
+    team.alice.fw("setup", env={"CI": "true"})
+    team.alice.fw("check", env={"CI": "true"})
+    assert "warning" not in team.alice.answer("setup").err
+    assert read_key(team.alice) == (DEVELOPMENT, "")
+
+
+def test_a_script_s_import_still_declares_a_required_secret(team):
+    (team.directory / ".env.local").write_text(f"TUNNEL_TOKEN={OTHER}\n")
+    assert "now requires TUNNEL_TOKEN" in team.carol.fw("import --yes").err
+    team.alice.fw("setup", status=8)
+
+
+@pytest.mark.parametrize("line", ["get API_KEY", "export --secrets", f"export --secrets --format json {PRODUCTION}"])
+def test_get_and_export_give_the_team_s_value_despite_a_shell_variable(team, line):
+    done = team.carol.fw(line, env={"API_KEY": OTHER})
+    assert (LIVE if PRODUCTION in line else DEVELOPMENT) in done.text
+    assert OTHER not in done.text
+    assert done.err == ""
+    assert OTHER in team.carol.fw(line, env={"API_KEY": OTHER, "CI": "true"}).text
+
+
+def test_a_shell_variable_is_not_replaced_by_a_value_that_production_only_inherits(team):
+    team.alice.fw(f"delete API_KEY {PRODUCTION} --store team --yes")
+    assert team.carol.fw(f"get API_KEY {PRODUCTION}", env={"API_KEY": OTHER}).text == f"{OTHER}\n"
+
+
+def test_a_handwritten_chain_keeps_the_shell_variable_with_a_warning(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    team.manifest.write_text(team.manifest.read_text().replace('"store", ', '"store", "env", '))
+    done = team.carol.fw("get API_KEY", env={"API_KEY": OTHER})
+    assert done.text == f"{OTHER}\n"
+    assert "your shell's API_KEY" in done.err
+
+
+def test_a_shell_variable_gets_no_warning_if_it_is_equal_or_passed_by_run(team):
+    assert team.carol.fw("get API_KEY", env={"API_KEY": DEVELOPMENT}).err == ""
+    assert read_key(team.carol, API_KEY=OTHER) == (OTHER, "")
+
+
+def test_run_gives_the_team_s_value_despite_a_shell_variable_if_the_loader_prefers_the_file(team):
+    team.manifest.write_text(team.manifest.read_text().replace('"next"', '"dotenv-override"'))
+    assert read_key(team.carol, API_KEY=OTHER) == (DEVELOPMENT, "")
