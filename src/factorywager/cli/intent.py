@@ -10,6 +10,7 @@ Cause: TypeAlias = Literal[
     "edit",  # any change without a cause of its own, such as `set`, `delete` or `team pull`
     "move",  # the values of deleted entries are under other names now
     "protection",  # only the way in which the values are stored changes
+    "rotation",  # the new values are the successors of the old ones
     "cleanup",  # a whole service is deleted
     "sync",  # the values are exchanged with a remote
     "restore",  # the values come from a backup
@@ -59,6 +60,8 @@ _CHECKS: Final[dict[Cause, frozenset[Check]]] = {
     "edit": _OF_EDIT,
     "move": _OF_EDIT | {"record_moves"},
     "protection": _OF_EDIT - {"forget_choices", "hosts"},
+    # The successor of a personal value is for the same personal account.
+    "rotation": _OF_EDIT - {"forget_choices"},
     # Whoever deletes a whole service needs no advice to delete the other copies.
     "cleanup": _OF_EDIT - {"forget_released", "remaining_values", "copies"},
     # A sync reports on its remote itself.

@@ -148,6 +148,8 @@ class Promises:
             case ["rotate", "--exposed", *_] if "Nothing is left to rotate" in outcome.text:
                 for entry in self.list_exposed(person):
                     self._report(TO_ROTATE, f"{entry} is still exposed")
+            case ["rotate", *_]:
+                self._note_successors(person, outcome)
 
     def _note_choices(self, person, outcome):
         """A value is chosen with the answer ``mine``, and by setting it again at a terminal, which does not warn."""
@@ -157,6 +159,12 @@ class Promises:
                 self._chosen[person.name, entry] = value
             if entry not in self._list_readable(person) and "not a member of the profile" in outcome.text:
                 self._set_as_outsider.add(value)
+
+    def _note_successors(self, person, outcome):
+        """A rotation of a chosen value, or its undo, leaves a chosen one."""
+        for entry, value in outcome.stored.items():
+            if self._chosen.get((person.name, entry), "") == person.stored.get(entry):
+                self._chosen[person.name, entry] = value
 
     def _is_on_current_main(self, person, outcome):
         is_current = outcome.seen | person.fetched <= person.view and self._history.has_latest_roster(person.view)

@@ -21,7 +21,7 @@ from factorywager.model.settings import Settings
 from factorywager.project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from factorywager.project.team.file import TeamFileIndex
 from factorywager.project.team.known_copies import forget_copy, mark_written
-from factorywager.project.team.overrides import forget_choice
+from factorywager.project.team.overrides import forget_choice, has_choice
 from factorywager.stores.team import storage
 from factorywager.stores.team.file import STORE, TEAM_FILE_NAME
 from factorywager.stores.team.profiles import OutsiderError
@@ -166,6 +166,8 @@ class TeamCopyUpdater:
                 self._session.run(self.copies.record_overrides([pair], "choice"))
             elif self._session.intent.runs("forget_choices"):
                 forget_choice(self.copies.own.name, pair.own)
+            elif has_choice(self.copies.own.name, pair.own):
+                self.personal.add(pair.own)
 
     def _keep_imported(self, refs: Collection[Ref]) -> None:
         """Record imported values that differ from the team's as personal. Warn now, and not at every start."""

@@ -191,7 +191,7 @@ class Options(DryRunOptions, ReadingOptions):
             raise ArgumentValueError("--driver, --with and --also require the name of a secret")
 
     def get_intent(self) -> Intent:
-        return Intent(names_secrets=bool(self.name), chooses_value=True, names_hosts=self.exposed)
+        return Intent(cause="rotation", names_secrets=bool(self.name), chooses_value=True, names_hosts=self.exposed)
 
 
 def _format_flag(verb: str) -> str:
