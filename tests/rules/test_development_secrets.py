@@ -157,6 +157,29 @@ def test_a_profile_inherits_in_a_developers_checkout_and_its_worktrees(author, s
     assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
 
 
+def test_a_monorepos_root_without_dotenv_follows_the_rule_of_its_apps(tmp_path):
+    user = User(tmp_path / "alice")
+    files = {
+        ".gitignore": ".env\n",
+        "package.json": '{"workspaces": ["apps/*"]}',
+        "apps/web/package.json": "{}",
+        "apps/web/.env": f"API_KEY={DEV_KEY}\n",
+    }
+    write_project(user, user.home / "shop", files)
+    user.fw("import")
+    with (user.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write('[profiles.production]\ninherits = ["default"]\n')
+    user.fw("set SESSION_SECRET", stdin=DEV_SESSION)
+    assert user.fw(f"get SESSION_SECRET {PRODUCTION}").text.strip() == DEV_SESSION
+    user.fw(f"export --secrets --format dotenv {PRODUCTION}", status=3)
+
+    commit(user)
+    user.shell("git clone -q . ../clone")
+    user.directory = user.home / "clone"
+    assert "only development's value" in user.fw(f"run {PRODUCTION} -- printenv SESSION_SECRET", status=3).err
+    assert user.fw("get SESSION_SECRET --profile default,production").text.strip() == DEV_SESSION
+
+
 def test_a_handwritten_manifest_inherits_as_it_says(command):
     manifest = '[project]\nname = "shop"\n[secrets.API_KEY]\n[profiles.production]\ninherits = ["default"]\n'
     (command.directory / "factorywager.toml").write_text(manifest)
