@@ -98,3 +98,16 @@ def test_a_loader_that_never_reads_the_profiles_file_cannot_misread_it(tmp_path)
     done = author.fw(f"run {PRODUCTION} -- printenv DATABASE_URL")
     assert done.text.strip() == LIVE_URL
     assert "differently" not in done.unwrapped
+
+
+@pytest.mark.parametrize(("other_code", "is_warned"), [("", False), ("connect(process.env.DB_PASSWORD);\n", True)])
+def test_react_native_dotenv_needs_a_line_only_for_process_env(tmp_path, other_code, is_warned):
+    files = {
+        "package.json": '{"devDependencies": {"react-native-dotenv": "3"}}',
+        "App.js": "import { PORT, DB_PASSWORD as password } from '@env';\n",
+        "other.js": other_code,
+    }
+    author = import_project(tmp_path, FILES | files)
+    author.shell("git add -f .env.production")
+    report = deploy(author, "DB_PASSWORD").fw(f"run {PRODUCTION} -- node -e 0").unwrapped
+    assert ("DB_PASSWORD" in report) == is_warned

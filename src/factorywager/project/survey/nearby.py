@@ -119,6 +119,20 @@ class NearbySurvey:
                 self._defaults[path] = find_defaults(path, self.table.directory, sources[path])
         return [path for path in paths if name in self._defaults[path]]
 
+    def is_only_imported(self, name: str) -> bool:
+        """Whether code gets a variable only with react-native-dotenv's import, which needs no line for it."""
+        if '"react-native-dotenv"' not in "".join(self._configuration.values()):
+            return False
+        if len(self.sources) > MAX_SOURCE_FILES:
+            return False
+        return name in self._imported_variables
+
+    @cached_property
+    def _imported_variables(self) -> set[str]:
+        from .loaders.babel_imports import list_only_imported
+
+        return list_only_imported(map(read_text, self.sources))
+
     def read_yaml_files(self) -> dict[str, str]:
         """The texts of the Compose files nearby, and of any other YAML files that the manifest lists."""
         return {path: text for path, text in self._configuration.items() if path.endswith(YAML_SUFFIXES)}
