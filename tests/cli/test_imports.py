@@ -200,6 +200,7 @@ STORES = (
     "flow.wakeup",
     "flow.fork_guard",
     "stores.vault",
+    "stores.cipher",
     "stores.snapshots",
     "system",
 )

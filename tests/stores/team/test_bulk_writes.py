@@ -46,9 +46,12 @@ def machine(team: TeamStore, tmp_path: Path) -> Machine:
 def count(monkeypatch: pytest.MonkeyPatch) -> Count:
     """Counts the steps of an action that take longer in a larger file."""
     calls: Counter[str] = Counter()
+
+    def wrap(name, real):
+        return lambda *args, **options: calls.update([name]) or real(*args, **options)
+
     for owner, name in ((storage, "read"), (storage, "replace"), (UnlockedTeamFile, "list_damage")):
-        real = getattr(owner, name)
-        monkeypatch.setattr(owner, name, lambda *args, name=name, real=real: calls.update([name]) or real(*args))
+        monkeypatch.setattr(owner, name, wrap(name, getattr(owner, name)))
 
     def count_steps(action: Callable[[], object]) -> Counter[str]:
         calls.clear()

@@ -225,6 +225,7 @@ class Manifest:
     def __init__(self, document: Mapping[str, Any], was_shared: Callable[[Ref], bool] = lambda _: False) -> None:
         self.document = document
         self.was_shared = was_shared
+        self._services_below_home: dict[str, list[str]] = {}
 
     @property
     def project(self) -> str:
@@ -263,7 +264,9 @@ class Manifest:
         home = self._find_home(variable)
         table = self.document["secrets"].get(variable, {})
         if self.members and len(self.declared_at(variable)) == 1:
-            return self._order_below_home(variable, services[home:])
+            if variable not in self._services_below_home:
+                self._services_below_home[variable] = self._order_below_home(variable, services[home:])
+            return self._services_below_home[variable].copy()
         if not table.get("own"):
             return self._services_by_home[home].copy()
 

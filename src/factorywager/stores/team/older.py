@@ -46,7 +46,8 @@ def locate_newer_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) ->
     newest = record.find_newest(contents, services={ref.service for ref in refs})
     missing = {ref: newest[ref].identity for ref in refs if ref in newest and not has_line(contents, newest[ref])}
     absent = missing.keys() - contents.lines.keys()
-    if absent and opened.list_damage():  # they may be on the damaged lines, which reading them reports
+    # They may be on the damaged lines, which reading them reports.
+    if absent and opened.list_damage(skips_fillers=True):
         missing = {ref: identity for ref, identity in missing.items() if ref not in absent}
     branches = yield from locate_marks(access.entry_paths, missing.values(), terms)
     return {ref: branches.get(identity) for ref, identity in missing.items()}

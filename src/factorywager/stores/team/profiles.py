@@ -76,10 +76,11 @@ def is_restricted(main_path: str, main: TeamFileContents, profile: str) -> bool:
 def list_restricted_profiles(main_path: str, main: TeamFileContents) -> list[str]:
     """Return the restricted profiles, sorted by name."""
     directory, name = os.path.split(main_path)
-    pattern = re.compile(rf"{re.escape(name.removesuffix(_SUFFIX))}\.(.+){re.escape(_SUFFIX)}")
+    pattern = rf"{re.escape(name.removesuffix(_SUFFIX))}\.(.+){re.escape(_SUFFIX)}"
     candidates = set(list_notes(main, MARKER))
     with suppress(OSError):
-        candidates.update(match[1] for match in map(pattern.fullmatch, os.listdir(directory)) if match)
+        others = [other for other in os.listdir(directory) if other.endswith(_SUFFIX) and other != name]
+        candidates.update(match[1] for other in others if (match := re.fullmatch(pattern, other)))
     return sorted(profile for profile in candidates if is_restricted(main_path, main, profile))
 
 

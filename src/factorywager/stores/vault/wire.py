@@ -22,15 +22,12 @@ from __future__ import annotations
 
 import os
 from enum import StrEnum
-from typing import TYPE_CHECKING
 
 from factorywager.errors import CorruptError
 from factorywager.model import Ref
 from factorywager.model.locked import LockedBuffer
 from factorywager.model.named_tuple import NamedTuple
-
-if TYPE_CHECKING:
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from factorywager.stores.cipher import import_aesgcm
 
 STORE = "vault"  # as `--store` and errors spell it
 FORMAT = 1  # of the header, and of how values are encrypted
@@ -203,22 +200,6 @@ def _sha256(data: bytes | memoryview) -> bytes:
     return digest.finalize()
 
 
-def _aesgcm() -> type[AESGCM]:
-    """The cipher.
-
-    The public name brings every cipher with it, 1.5 ms of a command's 30 (python -X importtime); the
-    module below is where that name comes from, and may move.
-    """
-    try:
-        from cryptography.hazmat.bindings._rust import openssl
-
-        return openssl.aead.AESGCM
-    except (ImportError, AttributeError):
-        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-
-        return AESGCM
-
-
 def encode_copy(header: VaultHeader, spare: memoryview) -> LockedBuffer:
     """The contents of the header's copy.
 
@@ -287,7 +268,7 @@ def wrap(header: VaultHeader, key: LockedBuffer, master: LockedBuffer) -> VaultH
     """``header`` with ``master`` encrypted under ``key``."""
     nonce = os.urandom(_NONCE_BYTES)
     return header._replace(
-        wrapped=nonce + _aesgcm()(key.view).encrypt(nonce, master.view, _build_associated_data(header))
+        wrapped=nonce + import_aesgcm()(key.view).encrypt(nonce, master.view, _build_associated_data(header))
     )
 
 
@@ -298,7 +279,7 @@ def unwrap(header: VaultHeader, key: LockedBuffer) -> LockedBuffer | None:
     nonce, ciphertext = header.wrapped[:_NONCE_BYTES], header.wrapped[_NONCE_BYTES:]
     master = LockedBuffer(KEY_BYTES)
     try:
-        _aesgcm()(key.view).decrypt_into(nonce, ciphertext, _build_associated_data(header), master.view)
+        import_aesgcm()(key.view).decrypt_into(nonce, ciphertext, _build_associated_data(header), master.view)
     except InvalidTag:
         master.wipe()
         return None
@@ -352,7 +333,7 @@ class ValueCipher:
         self._key = _derive(master, b"values")
         self._view = self._key.view
         # OpenSSL keeps a cipher's key in ordinary memory until the cipher ends: each value has its own, 3 microseconds
-        self._cipher = _aesgcm()
+        self._cipher = import_aesgcm()
         self._vault = _prefix_length(vault)
 
     def encrypt(self, ref: Ref, revision: int, value: memoryview) -> bytes:

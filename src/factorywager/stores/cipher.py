@@ -1,0 +1,24 @@
+"""Import AES-GCM, for the vault and for team files."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+
+def import_aesgcm() -> type[AESGCM]:
+    """Return the class.
+
+    Its public module imports every other cipher too, which is 3 % of the instructions of `fw run`. The module below
+    is where the class comes from, and may move.
+    """
+    try:
+        from cryptography.hazmat.bindings._rust import openssl
+
+        return openssl.aead.AESGCM
+    except (ImportError, AttributeError):
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+        return AESGCM
