@@ -191,6 +191,19 @@ def test_check_fails_if_the_root_s_value_replaces_one_that_a_python_app_has_impo
 
 
 @pytest.mark.smoke
+def test_the_only_app_gets_a_reference_for_a_variable_that_the_root_has_too(tmp_path):
+    user = User(tmp_path)
+    user.directory = tmp_path / "shop"
+    user.directory.mkdir()
+    user.shell(
+        f"git init -q; echo .env > .gitignore; echo API_TOKEN={SHARED} > .env\n"
+        f"mkdir api; echo API_TOKEN={API} > api/.env; echo python-dotenv > api/requirements.txt"
+    )
+    user.fw("import --yes")
+    assert "API_TOKEN=${FW_" in (user.directory / "api/.env").read_text()
+
+
+@pytest.mark.smoke
 def test_a_node_app_s_own_value_replaces_the_root_s_which_another_package_needs(tmp_path):
     user = _import(tmp_path)
     _split(user)

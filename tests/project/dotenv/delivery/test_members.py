@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from factorywager.project.trust import Trust
@@ -133,25 +135,39 @@ def test_run_of_turbo_does_not_override_an_app_s_own_secret_with_the_monorepo_ro
 
 
 @pytest.mark.parametrize(
-    ("command", "expected"),
-    [("python web/app.py", None), ("uv run python web/app.py", None), ("python tool.py web/app.py", "root")],
+    ("command", "code", "expected"),
+    [
+        ("python web/app.py", "load_dotenv()", None),
+        ("uv run python web/app.py", "load_dotenv(Path(__file__).parent / '.env')", None),
+        ("python tool.py web/app.py", "load_dotenv()", "root"),
+        ("python web/app.py", "load_dotenv('.env'); print(__file__)", "root"),
+        ("python web/app.py", "app.run()", "root"),
+    ],
 )
 def test_a_python_app_s_script_goes_without_the_root_s_value_for_its_own_variable(
-    shop: Checkout, command: str, expected: str | None
+    shop: Checkout, command: str, code: str, expected: str | None
 ) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, api="", web="KEY=w # reference")
-    shop.write({"web/app.py": "", "tool.py": ""})
+    shop.write({"web/app.py": code, "tool.py": ""})
     delivered = shop.deliver(command)
     assert delivered.variables.get("KEY") == expected
     delivered.assert_messages(expected and _SHARED.format("web"))
 
 
-@pytest.mark.parametrize(("other_file", "expected"), [("README", None), ("requirements.txt", "root")])
+@pytest.mark.parametrize(
+    ("other_file", "script", "expected"),
+    [
+        ("README", "tsc && node app.js", None),
+        ("requirements.txt", "node app.js", "root"),
+        ("README", "node app.js --key $KEY", "root"),
+        ("README", "docker compose up", "root"),
+    ],
+)
 def test_node_packages_get_the_root_s_value_from_the_preload_if_a_python_app_has_its_own(
-    shop: Checkout, other_file: str, expected: str | None
+    shop: Checkout, other_file: str, script: str, expected: str | None
 ) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
-    shop.write({"ui/package.json": "{}", f"ui/{other_file}": ""})
+    shop.write({"ui/package.json": json.dumps({"scripts": {"dev": script, "db": "psql"}}), f"ui/{other_file}": ""})
     delivered = shop.deliver("npm run dev --workspaces")
     assert delivered.variables.get("KEY") == expected
     assert delivered.variables.get("TURBO_FW_APP_1") == (None if expected else '["ui", {"KEY": "root"}]')
@@ -165,15 +181,25 @@ def test_node_packages_get_the_root_s_value_from_the_preload_if_a_python_app_has
 def test_in_an_unimported_app_s_folder_the_root_s_value_yields_to_the_app_s_own(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, line: str, hides: list[str], expected: str | None
 ) -> None:
-    shop.add({".env": "KEY=root # comment", "web/requirements.txt": ""}, toml=f"hides = {hides}")
+    shop.add({".env": "KEY=root # comment", "web/requirements.txt": "python-dotenv"}, toml=f"hides = {hides}")
     shop.write({"web/.env": line})
     monkeypatch.chdir("web")
     assert shop.deliver("python app.py").variables.get("KEY") == expected
 
 
+@pytest.mark.parametrize(("requirements", "command"), [("flask", "python app.py"), ("python-dotenv", "printenv KEY")])
+def test_the_root_s_value_stays_if_no_loader_would_set_an_unimported_app_s_own(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, requirements: str, command: str
+) -> None:
+    shop.add({".env": "KEY=root # comment", "web/requirements.txt": requirements})
+    shop.write({"web/.env": "KEY=w"})
+    monkeypatch.chdir("web")
+    assert shop.deliver(command).variables["KEY"] == "root"
+
+
 def test_from_the_root_the_preload_lets_an_unimported_node_app_load_its_own_value(shop: Checkout) -> None:
     shop.add({".env": "KEY=root # comment"})
-    shop.write({"web/.env": "KEY=w", "web/package.json": "{}"})
+    shop.write({"web/.env": "KEY=w", "web/package.json": '{"dependencies": {"dotenv": "16"}}'})
     variables = shop.deliver("make dev").variables
     assert (variables["KEY"], variables["TURBO_FW_APP_1"]) == ("root", '["web", {"KEY": null}]')
 

@@ -78,7 +78,7 @@ class MemberDelivery:
 
         # An export or the library may stand in for the app's loader.
         if request.is_for_run and not request.is_trial:
-            for folder, names in find_unimported_owners(self._resolver, shared_values).items():
+            for folder, names in find_unimported_owners(self._resolver, shared_values, request.argv).items():
                 member_variables.record_unimported(folder, names)
 
         self.services |= member_variables.merge_into(plain)

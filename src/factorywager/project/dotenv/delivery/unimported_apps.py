@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
 from factorywager.project.dotenv.values import is_sample
-from factorywager.project.location import has_manifest, is_within
+from factorywager.project.location import get_current_directory, has_manifest, is_within
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.resolver import Resolver
 
 
-def find_unimported_owners(root: Resolver, values: Mapping[str, str]) -> dict[str, list[str]]:
+def find_unimported_owners(root: Resolver, values: Mapping[str, str], argv: Sequence[str]) -> dict[str, list[str]]:
     """Return, by an app's folder, those of the root's plain variables that would replace a value of the app's."""
     owners: dict[str, list[str]] = {}
     for name, value in values.items():
@@ -24,7 +24,8 @@ def find_unimported_owners(root: Resolver, values: Mapping[str, str]) -> dict[st
         if layout is None or layout.loaders or layout.is_set_by_profile(name):
             continue
         for file in layout.find_rivals(name, layout.find_primary_file(name)):
-            if _is_unimported_app_s(root, layout, file) and _has_other_value(layout, file, name, value):
+            has_own_value = _is_unimported_app_s(root, layout, file) and _has_other_value(layout, file, name, value)
+            if has_own_value and _can_go_without(name, file, argv):
                 owners.setdefault(os.path.dirname(file.path), []).append(name)
     return owners
 
@@ -39,6 +40,16 @@ def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile)
     from factorywager.project.survey.scripts.tested_apps import find_app
 
     return find_app(folder, directory) == folder
+
+
+def _can_go_without(name: str, file: DotenvFile, argv: Sequence[str]) -> bool:
+    """Whether a loader sets a variable from an app's file, and the command line does not use it before that."""
+    from factorywager.project.survey.app_loaders import is_loaded_by_app
+    from factorywager.project.survey.scripts.modes import list_scripts
+
+    if any(name in text for text in (*argv, *list_scripts(argv, get_current_directory(), with_hooks=True))):
+        return False
+    return is_loaded_by_app(os.path.dirname(file.path), file.path)
 
 
 def _has_other_value(layout: DotenvLayout, file: DotenvFile, name: str, value: str) -> bool:

@@ -12,6 +12,7 @@ from factorywager.project.dotenv.syntax.loaders import NODE, PYTHON
 from factorywager.project.location import is_within
 
 from .command_steps import Step, find_only_step, list_steps, split_line
+from .package_scripts import find_scripts
 
 # Version control, linters, formatters and type checkers, which take nothing from a dotenv file.
 _TOOLING: Final = (
@@ -78,6 +79,16 @@ def may_start(argv: Sequence[str], tool: str) -> bool:
 def may_use_runtime(argv: Sequence[str], runtime: str) -> bool:
     """Return false only if a command evidently runs nothing but code for other runtimes."""
     return may_start(argv, _RUNTIME_PROGRAMS[runtime])
+
+
+def is_read_only_by_node(name: str, argv: Sequence[str], package: str) -> bool:
+    """Whether only Node can read a variable in those of a package's scripts that a workspace's command names."""
+    words = [word for step in list_steps(argv, get_current_directory()) for word in step.words]
+    scripts = find_scripts(["npm", *words], package)
+    if any(re.search(rf"[$%]\{{?{re.escape(name)}\b", script) for script in scripts):
+        return False
+    steps = [step for script in scripts for step in split_line(script, package)]
+    return all(find_runtime(step.words[0]) == NODE or _is_tooling_step(step) for step in steps)
 
 
 def is_test_step(step: Step) -> bool:
