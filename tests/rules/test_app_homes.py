@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import tomllib
+
 import pytest
 
 from .colleagues import NEW, OLD, OTHER, PRODUCTION, Colleague
@@ -64,6 +66,26 @@ def test_in_a_team_an_app_keeps_its_migrated_value_which_is_shared_only_once_it_
     _declare(alice, _APP, "ROOT_TOKEN = { own = true }")
     alice.shell("cd web; fw team push ROOT_TOKEN")
     assert _read(alice, "ROOT_TOKEN") == OTHER
+
+
+def test_an_app_s_undeclared_value_is_shared_if_the_root_has_none(alice):
+    _declare(alice, _ROOT, "MAIL_TOKEN = { required = false }")
+    alice.fw("team init alice")
+    alice.shell(f"""cd web; echo '{{"MAIL_TOKEN": "{OTHER}"}}' > keys.json; fw migrate --all --keep keys.json""")
+    alice.shell("cd web; fw team push MAIL_TOKEN")
+
+
+def test_check_does_not_name_the_copy_of_an_app_s_entry_that_the_team_has_deleted(alice):
+    alice.fw("team init alice")
+    alice.shell("cd web; fw team push TOKEN")
+    service = tomllib.loads((alice.directory / _APP).read_text())["project"]["service"]
+    _undeclare(alice, _APP)
+    _declare(alice, _ROOT, "TOKEN = {}")
+    alice.fw("set TOKEN", stdin=NEW)
+    alice.fw(f"delete token --store team --service {service}")
+    assert alice.fw(f"get token --service {service}").text.strip() == OLD
+    assert "comes before" not in alice.fw("check").unwrapped
+    assert _read(alice, "TOKEN") == NEW
 
 
 def test_a_copy_of_the_team_s_entry_that_is_left_in_an_app_does_not_hide_the_root_s_value(alice):

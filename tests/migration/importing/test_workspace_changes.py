@@ -259,6 +259,8 @@ def test_a_copy_does_not_take_over_the_secrets_of_a_deleted_app(copied: Workspac
 def test_an_undo_removes_the_copy_of_a_binary_value(copied: Workspace) -> None:
     run(Operations(open_vault()).set(Ref("local.shop.web", "keystore"), Secret(b"\xff\xfe")))
     before = list_entries()
+    fw("import --dry-run")
+    assert list_entries() == before
     fw("import")
     assert any("admin" in entry and "keystore" in entry for entry in list_entries())
     fw("import --undo")

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import json
+from contextlib import closing
 
 import pytest
 
+from factorywager.flow.blocking import run
+from factorywager.project.dotenv.delivery.dry_run import try_workspace
 from factorywager.project.trust import Trust
 
 from ..checkout import COMMENT, DJANGO, NODE, PRODUCTION, PYTHON, REFERENCE, TEST_FILE, Checkout
@@ -195,6 +198,41 @@ def test_the_root_s_value_stays_if_no_loader_would_set_an_unimported_app_s_own(
     shop.write({"web/.env": "KEY=w"})
     monkeypatch.chdir("web")
     assert shop.deliver(command).variables["KEY"] == "root"
+
+
+def test_a_profile_s_value_and_an_export_do_not_yield_to_an_unimported_app(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    shop.add({".env": "KEY=root # comment", ".env.staging": "KEY=live # comment"}, members=["api"])
+    shop.add({".env": "OTHER=a # reference"}, PYTHON, folder="api")
+    shop.write({"web/.env": "KEY=w", "web/requirements.txt": "python-dotenv"})
+    monkeypatch.chdir("web")
+    assert shop.deliver("python app.py", profiles="staging").variables["KEY"] == "live"
+    assert shop.deliver(is_for_run=False).variables["KEY"] == "root"
+
+
+def test_only_run_leaves_the_root_s_value_to_the_preload(shop: Checkout) -> None:
+    _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
+    shop.write({"ui/package.json": "{}"})
+    assert shop.deliver("npm run dev --workspaces", is_for_run=False).variables["KEY"] == "root"
+
+
+@pytest.mark.parametrize(
+    ("root_line", "root_loader", "app_line", "app_loader", "remedies"),
+    [
+        ("KEY=root # comment", "", "KEY=w # reference", PYTHON, ["loader"]),
+        ("KEY=root # comment", "", "KEY=w", "python-decouple", []),
+        ("KEY=root # comment", PYTHON, "KEY=w # reference", PYTHON, []),
+        ("KEY=root # deleted", PYTHON, "KEY=w # reference", PYTHON, ["setup"]),
+    ],
+)
+def test_check_finds_the_remedy_for_an_app_s_value_that_the_root_s_replaces(
+    shop: Checkout, root_line: str, root_loader: str, app_line: str, app_loader: str, remedies: list[str]
+) -> None:
+    shop.add({".env": root_line}, root_loader, members=["web"])
+    shop.add({".env": app_line}, app_loader, folder="web", declare={"KEY": ""})
+    with closing(shop.open({}, "")) as root:
+        assert [value.remedy for value in run(try_workspace(root, []))] == remedies
 
 
 def test_from_the_root_the_preload_lets_an_unimported_node_app_load_its_own_value(shop: Checkout) -> None:
