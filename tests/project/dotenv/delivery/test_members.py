@@ -208,7 +208,7 @@ def test_a_profile_s_value_and_an_export_do_not_yield_to_an_unimported_app(
     shop.write({"web/.env": "KEY=w", "web/requirements.txt": "python-dotenv"})
     monkeypatch.chdir("web")
     assert shop.deliver("python app.py", profiles="staging").variables["KEY"] == "live"
-    assert shop.deliver(is_for_run=False).variables["KEY"] == "root"
+    assert shop.deliver("python app.py", is_for_run=False).variables["KEY"] == "root"
 
 
 def test_only_run_leaves_the_root_s_value_to_the_preload(shop: Checkout) -> None:
