@@ -11,5 +11,6 @@ lines of JSON that other programs can read::
     {"folder": "~/shop", "service": "local.shop"}
     {"lines": 5}
 
-A value that is not text is ``base64`` instead. A current value that the user keeps from their team has ``personal``.
+A value that is not text is ``base64`` instead. A current value that the user keeps from their team has ``personal``,
+and under ``overrides`` the date and the line's ID of the team's value that it has replaced.
 """

@@ -46,11 +46,13 @@ class BackupEntry(NamedTuple):
     Attributes:
         room: the kind of record, such as ``rotations``; empty for an entry.
         is_personal: whether the user has chosen its current value in place of a team's.
+        overrides: for such a value, which of the team's it has replaced; see `read_override`.
     """
 
     whole: FullEntry
     room: str = ""
     is_personal: bool = False
+    overrides: str = ""
 
 
 class BackupFolder(NamedTuple):
@@ -84,14 +86,14 @@ def _serialize_item(item: BackupItem) -> Iterator[dict[str, Any]]:
     if isinstance(item, BackupFolder):
         yield {"folder": item.path, "service": item.service}
         return
-    entry, record_kind, is_personal = item
+    entry, record_kind, is_personal, overrides = item
     names = {"room": record_kind} if record_kind else {}
     names |= entry.ref._asdict()
     for version in entry.former:
         yield names | _encode_dates(written=version.written) | _encode_value(version.value)
     if entry.current is not None:
         dates = _encode_dates(written=entry.current.written, created=entry.created, expires=entry.expires)
-        marks = {"current": True, "personal": True} if is_personal else {"current": True}
+        marks = {"current": True, "personal": True, "overrides": overrides} if is_personal else {"current": True}
         yield names | marks | dates | _encode_value(entry.current.value)
 
 
@@ -139,7 +141,12 @@ def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]
                         ref, present, tuple(former), _decode_date(record, "created"), _decode_date(record, "expires")
                     )
                     former.clear()
-                    yield BackupEntry(entry, str(record.get("room", "")), bool(record.get("personal")))
+                    yield BackupEntry(
+                        entry,
+                        str(record.get("room", "")),
+                        bool(record.get("personal")),
+                        str(record.get("overrides", "")),
+                    )
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError):
             raise CorruptError("not a FactoryWager backup" if not number else "the file is damaged") from None
 

@@ -29,21 +29,35 @@ def record_override(
     store: str, own: Ref, team_modified: datetime, lineage: Sequence[str], kind: RecordKind = "override"
 ) -> None:
     """Record that the user set an entry while the team's entry had this date and lineage."""
+    _write_record(store, own, kind, " ".join([team_modified.isoformat(), *lineage[:1]]))
+
+
+def restore_override(store: str, own: Ref, record: str) -> None:
+    """Put back the result of `read_override`, with the value that it was for."""
+    _write_record(store, own, "override", record)
+
+
+def _write_record(store: str, own: Ref, kind: RecordKind, record: str) -> None:
     with suppress(StoreError, OSError):
         path = _locate_record(store, own, kind)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
             make_private_directory(directory)
         try_remove(path)
-        create_private(path, " ".join([team_modified.isoformat(), *lineage[:1]]).encode())
+        create_private(path, record.encode(errors="replace"))
+
+
+def read_override(store: str, own: Ref) -> str:
+    """Return the record of which of the team's values an entry has replaced; empty if there is none."""
+    try:
+        with open(_locate_record(store, own, "override"), "rb") as file:
+            return file.read().decode(errors="replace")
+    except OSError:
+        return ""
 
 
 def is_override(store: str, own: Ref, team_modified: datetime, lineage: Sequence[str]) -> bool:
     """Whether the team's entry is still the one that it had when the user set theirs."""
-    try:
-        with open(_locate_record(store, own, "override"), "rb") as file:
-            date, _, line = file.read().decode(errors="replace").partition(" ")
-    except OSError:
-        return False
+    date, _, line = read_override(store, own).partition(" ")
 
     # Two lines can have one date, if a teammate's clock is wrong.
     if line and lineage and line != lineage[0]:
