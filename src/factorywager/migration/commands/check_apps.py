@@ -15,6 +15,7 @@ from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.checks.hiding import find_hidden_values, is_users_choice
 from factorywager.project.dotenv.delivery.dry_run import try_delivery, try_workspace
 from factorywager.project.dotenv.inherited import find_app_layout
+from factorywager.project.dotenv.missing_files import exempt_servers
 from factorywager.project.hints import HintBuilder, format_project_command
 from factorywager.project.outcome import wipe_outcomes
 from factorywager.project.workspace import find_copy_error
@@ -105,7 +106,8 @@ def _require_linked(session: Session, app: Resolver) -> None:
     if lacking := [line.variable for line in hidden if not is_users_choice(app, layout, line)]:
         raise NotFoundError(
             f"an empty or example line hides the stored {join_first(lacking)}",
-            hint=f"run `{HintBuilder(app.settings).format_command('setup', *lacking, project=app.project)}`",
+            hint=f"run `{HintBuilder(app.settings).format_command('setup', *lacking, project=app.project)}`"
+            + exempt_servers(app.dotenv.layouts),
         )
 
 
@@ -158,4 +160,5 @@ def _make_undelivered_error(root: Resolver, remedy: str, names: str) -> NotFound
             "manifest",
         )
     command = format_project_command(root, "setup") if remedy == "setup" else "fw import"
-    return NotFoundError(f"from the root, it cannot get {names} without a reference", hint=f"run `{command}`")
+    hint = f"run `{command}`{exempt_servers(root.dotenv.layouts)}"
+    return NotFoundError(f"from the root, it cannot get {names} without a reference", hint=hint)

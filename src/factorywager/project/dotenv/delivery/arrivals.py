@@ -167,19 +167,20 @@ class Arrivals:
 
 def describe_unlinked(root: Resolver, undelivered: Sequence[Undelivered]) -> Iterator[VariableWarning]:
     """Yield a warning for each variable that `fw setup` would deliver."""
+    from factorywager.project.dotenv.missing_files import exempt_servers
     from factorywager.project.hints import format_project_command
 
     folders: dict[str, list[str]] = {}
     for directory, name, remedy in undelivered:
         if remedy == "setup":
             folders.setdefault(name, []).append(format_path(directory))
-    setup = format_project_command(root, "setup")
+    advice = f"run `{format_project_command(root, 'setup')}`{exempt_servers(root.dotenv.layouts)}"
     for name, apps in folders.items():
-        yield VariableWarning(name, partial(_describe_unlinked, join_first(apps), setup))
+        yield VariableWarning(name, partial(_describe_unlinked, join_first(apps), advice))
 
 
-def _describe_unlinked(apps: str, setup: str, names: Sequence[str]) -> str:
-    return f"from the root, {apps} cannot get {join_first(names)} without a reference; run `{setup}`"
+def _describe_unlinked(apps: str, advice: str, names: Sequence[str]) -> str:
+    return f"from the root, {apps} cannot get {join_first(names)} without a reference; {advice}"
 
 
 def has_other_line(layout: DotenvLayout, name: str) -> bool:

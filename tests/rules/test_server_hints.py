@@ -1,0 +1,64 @@
+"""A server's clone looks like a new developer's, so each hint there must lead both to the right place."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from .team_offer import send
+from .test_development_secrets import DEV_SESSION, LIVE_KEY, LIVE_SESSION, PRODUCTION, SHOW, clone, share_project
+
+pytestmark = pytest.mark.external
+
+EXEMPTION = "on a server, use `--profile NAME` instead"  # there are two deployments
+RENAMED = {"production": "profiles.dev", "eu": "profiles.e2e"}
+
+
+@pytest.fixture
+def author(tmp_path):
+    return share_project(tmp_path)
+
+
+def declare_token(user):
+    manifest = user.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("[secrets]\n", "[secrets]\nNEW_TOKEN = {}\n"))
+
+
+def test_a_hint_to_run_setup_exempts_servers_until_the_clone_is_set_up(author):
+    user = clone(author)
+    assert f"run `fw setup` to create it from .env.example; {EXEMPTION}" in user.fw("check").unwrapped
+    assert "fw setup" not in user.fw("setup").err
+    assert user.fw(f"run {PRODUCTION} -- printenv SESSION_SECRET").text.split() == [DEV_SESSION]
+
+    declare_token(user)
+    assert "on a server" not in user.fw("get NEW_TOKEN", status=3).err
+
+
+@pytest.mark.parametrize("has_example", [True, False])
+def test_the_hint_for_a_missing_value_exempts_servers(author, has_example):
+    if not has_example:
+        (author.directory / ".env.example").unlink()
+    declare_token(author)
+    server = clone(author)
+    assert EXEMPTION in server.fw("get NEW_TOKEN", status=3).unwrapped
+    assert EXEMPTION in server.fw("status", status=None).unwrapped  # its status is not the subject
+    assert "in a member's own checkout" in server.fw(f"get NEW_TOKEN {PRODUCTION}", status=3).unwrapped
+
+
+def test_no_hint_mentions_servers_without_a_deployments_profile(author):
+    manifest = author.directory / "factorywager.toml"
+    manifest.write_text(re.sub(r"profiles\.(production|eu)", lambda found: RENAMED[found[1]], manifest.read_text()))
+    report = clone(author).fw("check").unwrapped
+    assert "run `fw setup`" in report
+    assert "on a server" not in report
+
+
+def test_a_member_shares_the_value_that_a_server_lacks(author):
+    server = clone(author)
+    hint = server.fw(f"run {PRODUCTION} {SHOW}", status=3).unwrapped
+    store, share = re.search(r"in a member's own checkout, run `fw (.+?)` and `fw (.+?)`", hint).groups()
+    author.fw(store, stdin=LIVE_SESSION)
+    author.fw(share)
+    send(author, server)
+    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
