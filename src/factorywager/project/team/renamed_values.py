@@ -1,7 +1,7 @@
-"""Give a personal value that was renamed to the checkouts that still know it by its old name.
+"""Give a value that was renamed to the checkouts that still know it by its old name.
 
 All worktrees and branches share the user's store, but each has its own team file. Without the old entry, the others
-would get the team's value. So a rename leaves a record with the new name of a personal value.
+would get the team's value, or none. So a rename leaves a record with the new name.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def record_rename(store: str, old: Ref, new_name: str) -> None:
-    """Record the name that a personal value has from now on, in the same service."""
+    """Record the name that a value has from now on, in the same service."""
     with suppress(StoreError, OSError):
         path = _locate_record(store, old)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
@@ -41,21 +41,31 @@ def record_rename(store: str, old: Ref, new_name: str) -> None:
 
 
 def find_renamed_value(
-    manifest: Manifest, own: Operations, search: ChainSearch, from_team: ChainLookup
+    manifest: Manifest, own: Operations, search: ChainSearch, found: ChainLookup
 ) -> Flow[ChainLookup | None]:
-    """Return the search for the personal value that won over this value of the team's, until it was renamed."""
-    declaration = from_team.declaration
+    """Return the search for the user's value that won until it was renamed.
+
+    Args:
+        found: a search that has ended at the team's value, or without any.
+    """
+    declaration = found.declaration
     source = find_source(manifest, declaration, "store")
     sources = [item.source for item in declaration.chain]
-    if source is None or from_team.source is None or sources.index(source) > sources.index(from_team.source.name):
+    if source is None:
+        return None
+    if found.source is not None and sources.index(source) > sources.index(found.source.name):
         return None
 
-    for old in _list_winning_entries(manifest, from_team, source):
+    for old in _list_winning_entries(manifest, found, source):
         for new in _follow_records(own.name, old):
             # A checkout that declares the new name has seen the rename, so there the old name is another secret.
             if manifest.list_declarations(new.name):
                 break
-            if not (yield from find_personal(manifest, own, [new])):
+            if not (yield from own.exists(new)):
+                continue
+            # Where this checkout's team has the same entry, only a personal value wins over it.
+            is_shared = found.source is not None and found.service in (None, old.service)
+            if is_shared and not (yield from find_personal(manifest, own, [new])):
                 continue
 
             chain = [{"source": source, "name": new.name}]
@@ -66,11 +76,11 @@ def find_renamed_value(
     return None
 
 
-def _list_winning_entries(manifest: Manifest, from_team: ChainLookup, source: str) -> list[Ref]:
+def _list_winning_entries(manifest: Manifest, found: ChainLookup, source: str) -> list[Ref]:
     """Return the user's entries that would win over the team's. One that a profile only inherits would not."""
-    services = manifest.services_of(from_team.declaration.variable)
-    weaker = services[services.index(from_team.service) + 1 :] if from_team.service in services else ()
-    refs = manifest.list_refs(from_team.declaration, source, manifest.sources[source].get("service"))
+    services = manifest.services_of(found.declaration.variable)
+    weaker = services[services.index(found.service) + 1 :] if found.service in services else ()
+    refs = manifest.list_refs(found.declaration, source, manifest.sources[source].get("service"))
     return [ref for ref in refs if ref.service not in weaker]
 
 

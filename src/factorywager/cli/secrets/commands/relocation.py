@@ -55,6 +55,7 @@ from .renaming import (
     introduce_variable,
     move_choices,
     plan_rename,
+    record_unshared_moves,
     retire_variable,
 )
 
@@ -186,6 +187,7 @@ def _rename_variable(
 
     _write_targets(session, transfers)
     move_choices(session, plan.moves)
+    record_unshared_moves(session, plan.moves)
     notes_on_new = introduce_variable(session, old_variable, (new_variable, new.ref), plan.kept, declaration)
 
     # Outdated copies of the team's values do not move: under the new name, they would count as the user's own.

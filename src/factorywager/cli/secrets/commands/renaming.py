@@ -297,6 +297,16 @@ def move_choices(session: Session, moves: Sequence[_Move]) -> None:
             record_rename(store.name, old.ref, new.ref.name)
 
 
+def record_unshared_moves(session: Session, moves: Sequence[_Move]) -> None:
+    """Let the checkouts that have a variable's old name find those of its values that no team file has."""
+    if session.dry_run:
+        return
+    shared = {*list_team_entries()}
+    for old, new in moves:
+        if old.operations.name != "team" and new.ref.service == old.ref.service and old.ref not in shared:
+            record_rename(old.operations.name, old.ref, new.ref.name)
+
+
 def describe_copies(session: Session, variable: str, refs: Collection[Ref]) -> list[str]:
     """In a team, say what is left to do for a renamed variable. The other store may still have its old entries."""
     updater = get_team_copy_updater(session)
