@@ -11,8 +11,8 @@ from harness.backups import KEY, PUBLIC
 from harness.colleagues import DEVELOPMENT
 
 from .local_team import NEEDS_ATTENTION, NEW, OTHER, PRODUCTION, load_team
+from .server_clone import clone, share_project
 from .team_offer import commit
-from .test_development_secrets import clone, share_project
 
 pytestmark = pytest.mark.external
 

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
+from .server_clone import DEV_SESSION, LIVE_KEY, LIVE_SESSION, PRODUCTION, SHOW, clone, share_project
 from .team_offer import send
-from .test_development_secrets import DEV_SESSION, LIVE_KEY, LIVE_SESSION, PRODUCTION, SHOW, clone, share_project
 
 pytestmark = pytest.mark.external
 

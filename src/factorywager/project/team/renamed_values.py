@@ -41,22 +41,22 @@ def record_rename(store: str, old: Ref, new_name: str) -> None:
 
 
 def find_renamed_value(
-    manifest: Manifest, own: Operations, search: ChainSearch, found: ChainLookup
+    manifest: Manifest, own: Operations, search: ChainSearch, current: ChainLookup
 ) -> Flow[ChainLookup | None]:
     """Return the search for the user's value that won until it was renamed.
 
     Args:
-        found: a search that has ended at the team's value, or without any.
+        current: a search that has ended at the team's value, or without any.
     """
-    declaration = found.declaration
+    declaration = current.declaration
     source = find_source(manifest, declaration, "store")
     sources = [item.source for item in declaration.chain]
     if source is None:
         return None
-    if found.source is not None and sources.index(source) > sources.index(found.source.name):
+    if current.source is not None and sources.index(source) > sources.index(current.source.name):
         return None
 
-    for old in _list_winning_entries(manifest, found, source):
+    for old in _list_winning_entries(manifest, current, source):
         for new in _follow_records(own.name, old):
             # A checkout that declares the new name has seen the rename, so there the old name is another secret.
             if manifest.list_declarations(new.name):
@@ -64,7 +64,7 @@ def find_renamed_value(
             if not (yield from own.exists(new)):
                 continue
             # Where this checkout's team has the same entry, only a personal value wins over it.
-            is_shared = found.source is not None and found.service in (None, old.service)
+            is_shared = current.source is not None and current.service in (None, old.service)
             if is_shared and not (yield from find_personal(manifest, own, [new])):
                 continue
 
@@ -76,11 +76,11 @@ def find_renamed_value(
     return None
 
 
-def _list_winning_entries(manifest: Manifest, found: ChainLookup, source: str) -> list[Ref]:
+def _list_winning_entries(manifest: Manifest, current: ChainLookup, source: str) -> list[Ref]:
     """Return the user's entries that would win over the team's. One that a profile only inherits would not."""
-    services = manifest.services_of(found.declaration.variable)
-    weaker = services[services.index(found.service) + 1 :] if found.service in services else ()
-    refs = manifest.list_refs(found.declaration, source, manifest.sources[source].get("service"))
+    services = manifest.services_of(current.declaration.variable)
+    weaker = services[services.index(current.service) + 1 :] if current.service in services else ()
+    refs = manifest.list_refs(current.declaration, source, manifest.sources[source].get("service"))
     return [ref for ref in refs if ref.service not in weaker]
 
 
