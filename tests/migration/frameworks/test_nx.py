@@ -70,9 +70,6 @@ def test_a_staging_build_gets_staging_s_secret_and_tests_get_their_own(command, 
     project = Comparison(command, ROW, Case(files))
     project.write("apps/api/.env.test", "SHOP_DB_PASSWORD=test\nSHOP_DATABASE_URL=test\n")
     command.fw("import", *files)
-    if folder:  # as the error for an app's profile advises
-        with (project.root / "factorywager.toml").open("a") as manifest:
-            manifest.write('[profiles.staging]\ninherits = ["default"]\n')
 
     def read(task: str, *options: str) -> list[str | None]:
         values = remove_preload(project.read(f"{NX} {task} api", [*_RUN, *options, "--"]))
