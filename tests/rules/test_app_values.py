@@ -174,6 +174,8 @@ def test_check_fails_while_the_root_s_value_replaces_a_python_app_s_own(tmp_path
     user.shell(change)
     report = user.fw("check", status=3).unwrapped
     assert "apps/web: from the root, it gets the shared SENTRY_TOKEN in place of its own" in report
+    assert "run `fw check` there" in report
+    user.shell("cd apps/web && fw check")
 
     user.shell(f"cd apps/web; {remedy}")
     user.fw("check")

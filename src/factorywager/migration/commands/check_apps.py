@@ -157,7 +157,7 @@ def _make_undelivered_error(root: Resolver, remedy: str, names: str) -> NotFound
             f"from the root, it gets the shared {names} in place of its own",
             hint="rename the app's variable in its code and with `fw secret move` in its folder; or, with "
             'python-dotenv, call `load_dotenv(override=True)` and set `loaders = ["python-dotenv-override"]` in its '
-            "manifest",
+            "manifest. If it always starts in its own folder, run `fw check` there instead",
         )
     command = format_project_command(root, "setup") if remedy == "setup" else "fw import"
     hint = f"run `{command}`{exempt_servers(root.dotenv.layouts)}"
