@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 def describe_cut_part(layout: DotenvLayout, name: str, value: str) -> str | None:
     """Next.js and others expand a value again inside a line that is built from it, however it is escaped."""
+    if "$" not in value:  # so that an import does not search all lines for each secret
+        return None
     cut = [line for line in list_built_lines(layout.imported, name) if is_cut_in_line(layout, line, name, value)]
     if not cut:
         return None
