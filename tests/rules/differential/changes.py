@@ -119,7 +119,9 @@ def copy_key(project, person, environment):
             where = ["--to-service", project.read_service(PRODUCTION)] if environment is PRODUCTION else [target]
             with project.step("copy a key", *project.people):
                 person.fw("secret", "copy", name, *where, "--yes")
-                if target not in (name, *blanks):  # a script's copy could be a spare, so it is not declared
+                # A script's copy could be a spare, so it is not declared unless the example still asks for it.
+                is_expected = target in blanks and files.has_line(person.read(".env.example"), target)
+                if target != name and not is_expected:
                     person.fw("project", "add", target)
                     person.fw("setup")
                 _finish_change(project, person, environment, target, person.stored[DEVELOPMENT, name])
