@@ -28,6 +28,7 @@ MIN_CALLS = 300  # of a function; fewer may come from a path that only the large
 # Not counted: `scan` switches to another search when it has many values, and the garbage collector decides when the
 # locked memory of earlier commands is freed.
 UNCOUNTED = ("matching/anchors.py", "addons/scan/searcher.py", "model/locked.py")
+COUNTED_TWICE = "matching/forms.py"  # that other search derives each value's forms for its filter too
 
 
 class Step(NamedTuple):
@@ -65,11 +66,12 @@ STEPS = (
     Step("set SECRET_5 --generate --yes"),
     Step("rotate SECRET_6 --driver generated"),
     Step("delete SECRET_7"),
-    Step("team push --yes", max_per_secret=((ENTRIES, 26), (DECRYPTIONS, 11.5))),
+    Step("team push --yes", max_per_secret=((ENTRIES, 28), (DECRYPTIONS, 12.5))),  # with the app's
     # From here on, the user's values all differ from the team's.
     Step("import .env --force", WRITES_EACH),
     Step("run -- true"),
-    Step("team push --yes", WRITES_EACH),
+    Step("team push --yes", WRITES_EACH, status=22),  # they are personal
+    Step("team push --yes NAMES", WRITES_EACH),
     # Now the user has none.
     Step("delete --all --service local.shop --yes", WRITES_EACH),
     Step("team pull --yes"),
@@ -89,7 +91,8 @@ def run_steps(size, report):
     for step in STEPS:
         if step.line.startswith("import .env"):
             Path(".env").write_text("".join(f"SECRET_{number}={make_value(str(number))}\n" for number in range(size)))
-        counts.append(count_command(step.line.split()))
+        names = " ".join(f"SECRET_{number}" for number in range(size))
+        counts.append(count_command(step.line.replace("NAMES", names).split()))
         assert counts[-1]["status"] == step.status, step.line
     report.write_text(json.dumps(counts))
 
@@ -112,7 +115,7 @@ def list_excesses(step, small, large):
         if large["work"][label] > limit * LARGE:
             yield f"fw {step.line}: {large['work'][label]} {label}, more than {limit} for each secret"
     for function, after in large["functions"].items():
-        before = small["functions"].get(function, 0)
+        before = small["functions"].get(function, 0) * (2 if function.startswith(COUNTED_TWICE) else 1)
         if after > max(before * MAX_GROWTH, MIN_CALLS) and not function.startswith(UNCOUNTED):
             yield f"fw {step.line}: calls of {function} grow from {before} to {after}"
 
