@@ -39,11 +39,15 @@ def restore_override(store: str, own: Ref, record: str) -> None:
 
 def _write_record(store: str, own: Ref, kind: RecordKind, record: str) -> None:
     with suppress(StoreError, OSError):
-        path = _locate_record(store, own, kind)
-        for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
-            make_private_directory(directory)
-        try_remove(path)
-        create_private(path, record.encode(errors="replace"))
+        replace_record(_locate_record(store, own, kind), record)
+
+
+def replace_record(path: str, text: str) -> None:
+    """Write a record in a store's folder of records, which may not exist yet."""
+    for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
+        make_private_directory(directory)
+    try_remove(path)
+    create_private(path, text.encode(errors="replace"))
 
 
 def read_override(store: str, own: Ref) -> str:

@@ -15,10 +15,10 @@ from factorywager.model import Ref
 from factorywager.model.home import records_directory
 from factorywager.project.manifest.compiled import Declaration
 from factorywager.project.sources.source import RENAME_RECORDS
-from factorywager.system.files.private import create_private, make_private_directory, try_remove
 
 from .entries import find_source
 from .known_copies import locate_records
+from .overrides import replace_record
 from .sharing import find_personal
 
 if TYPE_CHECKING:
@@ -33,11 +33,7 @@ if TYPE_CHECKING:
 def record_rename(store: str, old: Ref, new_name: str) -> None:
     """Record the name that a value has from now on, in the same service."""
     with suppress(StoreError, OSError):
-        path = _locate_record(store, old)
-        for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
-            make_private_directory(directory)
-        try_remove(path)
-        create_private(path, new_name.encode())
+        replace_record(_locate_record(store, old), new_name)
 
 
 def find_renamed_value(
