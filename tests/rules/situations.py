@@ -193,7 +193,7 @@ class TeamFounder:
         for line in ("team init ada", "allow", "allow --profile default", f"team add mate {world.folder}/mate.pub"):
             user.fw(line)
         synced = user.fw("sync apply --profile default")
-        assert ("local.shop/production" in synced.err) == (".env.production" in world.texts)
+        assert ("production" in synced.err.partition("Not synced")[2]) == (".env.production" in world.texts)
         mate.directory = world.root
         mate.fw(f"set {PASSWORD} --store team", stdin=make_value("from a teammate"))
         world.elsewhere[world.values[PASSWORD]] = PASSWORD

@@ -13,6 +13,7 @@ from .situations import (
     TOKEN,
     EditedFile,
     FarSide,
+    Profile,
     Protected,
     World,
     make_value,
@@ -43,7 +44,12 @@ def check_get(world):
 
 
 def check_export(world):
-    exported = world.user.fw("export --secrets --format json").json()
+    line = "export --secrets --format json"
+    # A deployment's export inherits a secret only on request. What is forwarded was chosen on the near side.
+    if Profile in world.situations and FarSide not in world.situations:
+        assert world.values[PASSWORD] not in world.user.fw(line, status=(0, 3)).text
+        line += " --profile default,production"
+    exported = world.user.fw(line).json()
     assert {name: exported.get(name) for name in world.values} == world.values
     assert exported.get("STRIPE_KEY") == ("sk_test_dummy" if EditedFile in world.situations else None)
 
