@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -15,6 +16,7 @@ import pytest
 from addons.forwarding.conftest import LOGIN, PASSWORD, TOKEN, Machines
 from addons.rotation.ssh_server import Server
 from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
 from factorywager.stores.vault.store import VaultStore
 from harness.pages.transcript import check_transcripts
 from harness.parts import require
@@ -185,6 +187,27 @@ def test_project_ssh_selects_and_forwards_only_the_given_profile_on_the_remote_m
     machines.store("com.example.shop/staging", {"api-token": LOGIN, "db-password": PASSWORD})
     done = box.ssh("--profile", "staging", "box", "fw get API_TOKEN; FACTORYWAGER_PROFILE= fw get API_TOKEN", status=4)
     assert done.text == f"{LOGIN}\n", done.err
+
+
+@pytest.mark.smoke
+def test_project_ssh_forwards_developments_secret_to_a_deployment_only_on_request(box: Box, machines: Machines) -> None:
+    here = machines.here.directory
+    (here / "factorywager.toml").unlink()
+    (here / "package.json").write_text('{"dependencies": {"next": "15"}}')
+    (here / ".env").write_text(f"STRIPE_KEY={TOKEN}\nDB_PASSWORD={PASSWORD}\n")
+    (here / ".env.local").write_text(f"DB_PASSWORD=my-{PASSWORD}\n")
+    (here / ".env.production").write_text(f"STRIPE_KEY={LOGIN}\n")
+    machines.here.fw("import --no-input .env .env.local .env.production")
+    shutil.copy(here / "factorywager.toml", machines.checkout)
+
+    done = box.ssh("--profile", "production", "box", "fw run -- env")
+    assert f"STRIPE_KEY={LOGIN}" in done.text
+    assert PASSWORD not in done.text
+    shadowed = f"fw://{machines.here.fw('list --json').json()[0]['service']}/{get_shadowed_entry_name('db-password')}"
+    assert box.ssh("--profile", "production", "box", f"fw get {shadowed}", status=4).text == ""
+
+    show = "fw get STRIPE_KEY; fw get DB_PASSWORD"
+    assert box.ssh("--profile", "default,production", "box", show).text.split() == [LOGIN, f"my-{PASSWORD}"]
 
 
 def test_protected_values_need_only_one_passphrase_prompt(box: Box, machines: Machines) -> None:

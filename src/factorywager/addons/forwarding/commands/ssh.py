@@ -15,6 +15,7 @@ from collections.abc import Sequence
 
 from factorywager.addons.forwarding.ssh_line import build_argv, read_config, split_ssh_arguments
 from factorywager.cli.options import command
+from factorywager.cli.project import current
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.errors import ArgumentValueError
@@ -47,6 +48,10 @@ def run(session: Session, options: Options) -> Result[None]:
     config = read_config(ssh, line, session.start_deadline())
     if config is None:
         return Result(status=_SSH_FAILED)
+
+    # The host may be a server, so a deployment's profile gets no more of development's secrets than in an export.
+    if current.manifest(session) is not None:
+        current.resolver(session).destination = "file"
 
     session.purpose = f"ssh {line.host}"
     settings = {PROFILE.variable: ",".join(session.settings.profiles), REASON.variable: session.settings.reason}
