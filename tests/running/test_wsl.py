@@ -42,7 +42,7 @@ def test_wslenv_keeps_the_user_s_entries(monkeypatch: pytest.MonkeyPatch, before
 def _import_project(command: CommandLine) -> None:
     command.env["WSL_DISTRO_NAME"] = "Ubuntu"
     (command.directory / ".env").write_bytes(f"API_TOKEN={TOKEN}\r\nPORT=3000\r\n".encode())
-    command.fw("import --yes")
+    command.fw("import --yes --only API_TOKEN")  # by name, because these tests may run in a container, unlike WSL
 
 
 @pytest.mark.external
