@@ -15,6 +15,7 @@ from factorywager.model import Ref
 from factorywager.model.home import records_directory
 from factorywager.project.manifest.compiled import Declaration
 from factorywager.project.sources.source import RENAME_RECORDS
+from factorywager.system.files.private import try_remove
 
 from .entries import find_source
 from .known_copies import locate_records
@@ -34,6 +35,12 @@ def record_rename(store: str, old: Ref, new_name: str) -> None:
     """Record the name that a value has from now on, in the same service."""
     with suppress(StoreError, OSError):
         replace_record(_locate_record(store, old), new_name)
+
+
+def forget_rename(store: str, old: Ref) -> None:
+    """Call this when a later value of the old name is deleted, so that the renamed one does not take its place."""
+    with suppress(StoreError, OSError):
+        try_remove(_locate_record(store, old))
 
 
 def find_renamed_value(
