@@ -25,10 +25,12 @@ _PROPER_NOUNS = {
     "Conjur",
     "Credential",
     "Google",
+    "Honcho",
     "Infisical",
     "Kubernetes",
     "Node",
     "Redis",
+    "Turborepo",
     "Vercel",
     "Windows",
 }
@@ -99,7 +101,7 @@ def test_every_message_follows_the_style() -> None:
         name = path.relative_to(_SOURCE).as_posix()
         outliers = _find_outliers(path.read_text("utf-8"), checks_results=not name.startswith(_EXEMPT))
         found += [f"{name}:{each}" for each in outliers]
-    assert found == []
+    assert not found, "\n".join(found)
 
 
 @pytest.mark.parametrize(

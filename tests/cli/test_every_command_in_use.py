@@ -231,7 +231,11 @@ def test_forward_at_a_monorepo_root_includes_a_secret_from_a_trusted_command_sou
     user.fw("allow")
     done = user.fw(f"forward {user.home}/sockets -- true")
     assert "TOOL_TOKEN" in done.err.partition("Forwarding")[2]
-    assert "run `fw allow` there" in done.err
+    assert "fw allow" not in done.err  # that has covered the apps
+
+    with (user.directory / "apps/web/factorywager.toml").open("a") as manifest:
+        manifest.write('[secrets.OTHER_TOKEN]\nchain = ["tool"]\n')
+    assert "run `fw allow` there" in user.fw(f"forward {user.home}/sockets -- true").err
 
 
 @pytest.mark.long

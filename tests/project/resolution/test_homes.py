@@ -46,6 +46,7 @@ def test_an_app_gets_the_entry_of_the_strongest_profile_from_the_variable_s_home
     assert reveal(repo.open("web", profile).resolve_all(["KEY"])) == {"KEY": expected}
 
 
+@pytest.mark.external  # git looks for the missing team file on other branches
 def test_in_a_team_an_app_s_entry_that_was_never_shared_comes_before_the_root_s(repo: Repository) -> None:
     _add_workspace(repo, "", "shop shop.web", root='[sources.team]\nkind = "team"')
     assert reveal(repo.open("web").resolve_all(["KEY"])) == {"KEY": "shop.web"}
