@@ -58,12 +58,15 @@ def _migrated(heard: Heard, into: str = "com.factorywager.cli") -> bool:
 
 
 def _rotated(heard: Heard) -> bool:
-    """Read, compared, written once, and read back; before, who else has the value; besides, the sealed records' key."""
+    """Read, compared, written once, and read back; before, who else has the value; besides, the sealed records' key.
+
+    At the end, the record of the old value asks whether the entry is protected.
+    """
     heard = [each for each in heard if each[1] != reserved.VAULT_KEYS_SERVICE]
     assert heard[:2] == [("list", None, ()), ("get_many", OWN, ())]
     del heard[:2]
     assert {(service, names) for _, service, names in heard} == {(OWN, ("token",))}
-    return [verb for verb, _, _ in heard] == ["get_many", "get_many", "get_many", "set_many", "get_many"]
+    return [verb for verb, _, _ in heard] == ["get_many", "get_many", "get_many", "set_many", "get_many", "exists"]
 
 
 def _compared(heard: Heard) -> bool:
