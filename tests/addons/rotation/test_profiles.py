@@ -81,6 +81,7 @@ def test_rotate_fails_for_an_inherited_secret_and_suggests_the_profile_that_stor
     team.alice.fw("team restrict production carol")
     team.alice.share()
     team.carol.git("pull -q")
+    team.carol.fw("setup")  # production inherits only in a developer's checkout
     user = getattr(team, name)
     done = user.fw(f"rotate NEW_TOKEN --driver generated {PRODUCTION}", status=3)
     assert "is stored in" not in done.err, done
