@@ -119,9 +119,9 @@ def test_a_dollar_in_a_password_is_not_expanded_again(empty):
 
 def test_push_sends_a_dotenv_lines_value_even_if_another_profile_stores_that_variable(empty):
     staging = {".env.staging": f"DATABASE_URL=postgres://app:{TEST}@staging.example/shop\n"}
-    _import(empty, DEVELOPMENT + URL, f"DB_PASSWORD={MAIL}\n", _PYTHON | staging)
-    assert "add: built from the inherited DB_HOST, dotenv line" in empty.fw(f"push {VERCEL}").output
-    assert empty.values["DATABASE_URL"] == f"postgres://app:{MAIL}@localhost/shop"
+    _import(empty, DEVELOPMENT + URL, PRODUCTION, _PYTHON | staging)
+    assert "add: built from the inherited dotenv line" in empty.fw(f"push {VERCEL}").output
+    assert empty.values == SENT
     empty.fw("set DATABASE_URL --profile production", stdin=NEW)
     empty.fw("delete DB_PASSWORD --profile production")
     empty.fw("push --yes --prune")
