@@ -53,7 +53,12 @@ END = "\n\nThese words decrypt backups made with this public key:\n"
 
 @pytest.fixture
 def sheet() -> sheets.Sheet:
-    return sheets.Sheet(random.getrandbits(15), 0, 0, 1, random.randbytes(16))
+    """A sheet that the text around it cannot complete: "decrypt" would count as its word "decrease"."""
+    around = " ".join([*TITLES, END]).lower()
+    while True:
+        sheet = sheets.Sheet(random.getrandbits(15), 0, 0, 1, random.randbytes(16))
+        if sheet.words[0][:4] not in around and sheet.words[-1][:4] not in around:
+            return sheet
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)
