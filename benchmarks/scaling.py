@@ -138,7 +138,8 @@ def _make_sync(root: Path, size: int) -> Case:
         shutil.rmtree(root)
         shutil.copytree(unsynced, root)
         taken = _run_fw(root, "sync", "apply", "--yes")
-        if root.joinpath("project/factorywager.team").read_text().count('{"service":') != size:
+        lines = root.joinpath("project/factorywager.team").read_text().splitlines()
+        if sum(line.startswith('{"service":') and '"gone":true' not in line for line in lines) != size:
             raise CaseError("the sync did not write every secret")
         return taken
 
