@@ -55,6 +55,25 @@ def test_a_personal_value_survives_a_team_change_and_is_pushed_only_with_force(t
     assert team.alice.read(options) == OTHER
 
 
+@pytest.mark.parametrize("line", ["team pull API_KEY --force", "set API_KEY", "rotate API_KEY --driver generated"])
+def test_a_replaced_personal_value_is_personal_again_after_a_restore(team, line):
+    choose_value(team.carol, "set")
+    team.carol.fw(line, stdin=NEW)
+    assert "team push" not in team.carol.fw("secret restore API_KEY").err
+    team.carol.fw("allow")
+    assert SKIPS in team.carol.fw("team push --yes", status=22).unwrapped
+    assert (read_key(team.carol), team.alice.read("")) == ((OTHER, ""), DEVELOPMENT)
+
+
+def test_a_version_from_before_a_personal_value_is_not_personal_after_a_restore(team):
+    team.carol.fw("set API_KEY", stdin=NEW)
+    choose_value(team.carol, "set")
+    team.carol.fw("secret restore API_KEY")
+    team.carol.fw("allow")
+    team.carol.fw("team push --yes")
+    assert team.alice.read("") == NEW
+
+
 def test_setting_a_personal_value_again_silences_the_warning_about_a_team_change(team):
     team.carol.fw("set API_KEY", stdin=OTHER)
     team.alice.share(NEW, "")

@@ -21,7 +21,7 @@ from factorywager.model.settings import Settings
 from factorywager.project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from factorywager.project.team.file import TeamFileIndex
 from factorywager.project.team.known_copies import forget_copy, mark_written
-from factorywager.project.team.overrides import forget_choice, has_choice
+from factorywager.project.team.overrides import forget_choice, has_choice, record_chosen_version
 from factorywager.stores.team import storage
 from factorywager.stores.team.file import STORE, TEAM_FILE_NAME
 from factorywager.stores.team.profiles import OutsiderError
@@ -53,6 +53,7 @@ class TeamCopyUpdater:
         self._own_store = settings.named_store
         self.writer = session.open_store(settings.store if self.in_team else STORE)
         self.personal: set[Ref] = set()
+        self._noted: set[Ref] = set()
         self.use_manifest(manifest)
 
     def use_manifest(self, manifest: Manifest) -> None:
@@ -151,6 +152,7 @@ class TeamCopyUpdater:
 
     def keep_personal(self, ref: Ref) -> None:
         """Record that the user wants a new entry of any profile or app in place of the team's value."""
+        self._note_replaced_choice(ref)
         self.personal.add(ref)
         copies = self.find_copies(ref.service)
         pair = None if copies is None else copies.find_pair(ref, in_team=False)
@@ -162,12 +164,23 @@ class TeamCopyUpdater:
     def _record_choices(self, changed: Collection[EntryPair]) -> None:
         """A value that has come in any other way than by the answer ``mine`` may be a forgotten push."""
         for pair in changed:
+            self._note_replaced_choice(pair.own)
             if pair.own in self.personal:
                 self._session.run(self.copies.record_overrides([pair], "choice"))
             elif self._session.intent.runs("forget_choices"):
                 forget_choice(self.copies.own.name, pair.own)
             elif has_choice(self.copies.own.name, pair.own):
                 self.personal.add(pair.own)
+
+    def _note_replaced_choice(self, ref: Ref) -> None:
+        """If the value that the command has replaced was personal, record that for `fw secret restore`."""
+        own = self.copies.own.internally("recording a personal version")
+        if ref not in self._noted and has_choice(own.name, ref):
+            with suppress(FactoryWagerError):  # such as for a store without history
+                previous = [version for version in self._session.run(own.versions(ref)) if not version.current]
+                if previous:
+                    record_chosen_version(own.name, ref, previous[-1])
+        self._noted.add(ref)
 
     def _keep_imported(self, refs: Collection[Ref]) -> None:
         """Record imported values that differ from the team's as personal. Warn now, and not at every start."""

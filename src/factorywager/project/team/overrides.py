@@ -6,6 +6,8 @@ to themselves, so that starts do not mention it, whatever the team's value becom
 
 A record holds only the modification time and the line's ID that the team's entry had at that moment. It is a
 cache: without it, the push reports a conflict, and starts warn.
+
+A ``versions`` record lists the entry's previous versions that were a choice, so that they return as one.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ import os
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from factorywager.errors import StoreError
 from factorywager.model import Ref
@@ -22,7 +24,10 @@ from factorywager.system.files.private import create_private, make_private_direc
 
 from .known_copies import locate_records
 
-RecordKind: TypeAlias = Literal["override", "choice"]
+if TYPE_CHECKING:
+    from factorywager.model.info import Version
+
+RecordKind: TypeAlias = Literal["override", "choice", "versions"]
 
 
 def record_override(
@@ -52,8 +57,12 @@ def replace_record(path: str, text: str) -> None:
 
 def read_override(store: str, own: Ref) -> str:
     """Return the record of which of the team's values an entry has replaced; empty if there is none."""
+    return _read_record(store, own, "override")
+
+
+def _read_record(store: str, own: Ref, kind: RecordKind) -> str:
     try:
-        with open(_locate_record(store, own, "override"), "rb") as file:
+        with open(_locate_record(store, own, kind), "rb") as file:
             return file.read().decode(errors="replace")
     except OSError:
         return ""
@@ -90,6 +99,20 @@ def copy_choice(store: str, own: Ref, copy: Ref) -> bool:
 def forget_choice(store: str, own: Ref) -> None:
     """Call this when the entry gets another value, or the team gets this one."""
     try_remove(_locate_record(store, own, "choice"))
+
+
+def record_chosen_version(store: str, own: Ref, version: Version) -> None:
+    """Record that a version, which has just been replaced, was the user's choice."""
+    _write_record(store, own, "versions", f"{_read_record(store, own, 'versions')}{_identify(version)}\n")
+
+
+def was_chosen(store: str, own: Ref, version: Version) -> bool:
+    """Whether a previous version was the user's choice."""
+    return _identify(version) in _read_record(store, own, "versions").splitlines()
+
+
+def _identify(version: Version) -> str:
+    return f"{version.number} {version.written}"  # a purged entry starts at 1 again
 
 
 def _locate_record(store: str, own: Ref, kind: RecordKind) -> str:
