@@ -69,6 +69,17 @@ def test_a_name_at_the_root_does_not_share_an_apps_personal_value(alice: Colleag
     assert "`cd apps/web && fw team push API_TOKEN`" in done.unwrapped
 
 
+def test_a_pull_at_the_root_ends_an_apps_personal_value_until_it_is_restored(alice: Colleague) -> None:
+    alice.fw("team push API_TOKEN")
+    web = enter(alice, "web")
+    answer(web, "set API_TOKEN", ("Value for", NEW), ("[y/n/mine]", "mine"))
+    alice.fw("team pull API_TOKEN --force")
+    web.fw("rotate API_TOKEN --driver generated --yes")
+    web.fw("team push --yes")
+    web.fw("secret restore API_TOKEN 2")
+    assert "personal" in web.fw("team push --yes", status=NEEDS_ATTENTION).unwrapped
+
+
 def test_a_personal_value_stays_personal_in_a_copy_of_its_app(alice: Colleague) -> None:
     alice.fw("team push API_TOKEN")
     web = enter(alice, "web")

@@ -65,6 +65,16 @@ def test_a_replaced_personal_value_is_personal_again_after_a_restore(team, line)
     assert (read_key(team.carol), team.alice.read("")) == ((OTHER, ""), DEVELOPMENT)
 
 
+def test_a_replaced_personal_value_is_personal_again_after_a_rename_and_a_restore(team):
+    choose_value(team.carol, "set")
+    team.carol.fw("team pull API_KEY --force")
+    team.carol.answer("rename API_KEY NEW_KEY", "y")
+    assert "team push" not in team.carol.fw("secret restore NEW_KEY --dry-run").err
+    team.carol.fw("secret restore NEW_KEY")
+    team.carol.fw("allow")
+    assert SKIPS in team.carol.fw("team push --yes", status=22).unwrapped
+
+
 def test_a_version_from_before_a_personal_value_is_not_personal_after_a_restore(team):
     team.carol.fw("set API_KEY", stdin=NEW)
     choose_value(team.carol, "set")

@@ -18,10 +18,11 @@ from factorywager.errors import ConflictError, FactoryWagerError, UnavailableErr
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import describe_own_store
 from factorywager.model.settings import Settings
+from factorywager.project.team.chosen_versions import record_current_version
 from factorywager.project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from factorywager.project.team.file import TeamFileIndex
 from factorywager.project.team.known_copies import forget_copy, mark_written
-from factorywager.project.team.overrides import forget_choice, has_choice, record_chosen_version
+from factorywager.project.team.overrides import forget_choice, has_choice
 from factorywager.stores.team import storage
 from factorywager.stores.team.file import STORE, TEAM_FILE_NAME
 from factorywager.stores.team.profiles import OutsiderError
@@ -53,7 +54,6 @@ class TeamCopyUpdater:
         self._own_store = settings.named_store
         self.writer = session.open_store(settings.store if self.in_team else STORE)
         self.personal: set[Ref] = set()
-        self._noted: set[Ref] = set()
         self.use_manifest(manifest)
 
     def use_manifest(self, manifest: Manifest) -> None:
@@ -135,6 +135,10 @@ class TeamCopyUpdater:
         self._compare(own, in_team=False)
         self._compare(team, in_team=True)
 
+        if not session.dry_run:
+            for ref in [ref for store, ref in changes if store == self.copies.own.name]:
+                session.run(record_current_version(self.copies.own, ref))
+
     def find_copies(self, service: str) -> TeamCopies | None:
         """Return what compares the two stores for a service of any profile or app; ``None`` if it is not one."""
         project = find_project(self._session, service)
@@ -152,7 +156,6 @@ class TeamCopyUpdater:
 
     def keep_personal(self, ref: Ref) -> None:
         """Record that the user wants a new entry of any profile or app in place of the team's value."""
-        self._note_replaced_choice(ref)
         self.personal.add(ref)
         copies = self.find_copies(ref.service)
         pair = None if copies is None else copies.find_pair(ref, in_team=False)
@@ -160,27 +163,17 @@ class TeamCopyUpdater:
             mark_written(self.copies.own.name, [ref])
             self._session.run(self.copies.record_overrides([pair]))
             self._session.run(self.copies.record_overrides([pair], "choice"))
+            self._session.run(record_current_version(self.copies.own, ref))
 
     def _record_choices(self, changed: Collection[EntryPair]) -> None:
         """A value that has come in any other way than by the answer ``mine`` may be a forgotten push."""
         for pair in changed:
-            self._note_replaced_choice(pair.own)
             if pair.own in self.personal:
                 self._session.run(self.copies.record_overrides([pair], "choice"))
             elif self._session.intent.runs("forget_choices"):
                 forget_choice(self.copies.own.name, pair.own)
             elif has_choice(self.copies.own.name, pair.own):
                 self.personal.add(pair.own)
-
-    def _note_replaced_choice(self, ref: Ref) -> None:
-        """If the value that the command has replaced was personal, record that for `fw secret restore`."""
-        own = self.copies.own.internally("recording a personal version")
-        if ref not in self._noted and has_choice(own.name, ref):
-            with suppress(FactoryWagerError):  # such as for a store without history
-                previous = [version for version in self._session.run(own.versions(ref)) if not version.current]
-                if previous:
-                    record_chosen_version(own.name, ref, previous[-1])
-        self._noted.add(ref)
 
     def _keep_imported(self, refs: Collection[Ref]) -> None:
         """Record imported values that differ from the team's as personal. Warn now, and not at every start."""
@@ -204,7 +197,8 @@ class TeamCopyUpdater:
             copies = self.find_copies(service)
             if copies is not None:
                 pairs = [pair for ref in refs if (pair := copies.find_pair(ref, in_team=False)) is not None]
-                self._session.run(copies.record_equal(pairs))
+                for pair in self._session.run(copies.record_equal(pairs)):
+                    forget_choice(copies.own.name, pair.own)
 
     def _find_pair(self, store: str, ref: Ref) -> EntryPair | None:
         session, copies = self._session, self.copies

@@ -6,8 +6,6 @@ to themselves, so that starts do not mention it, whatever the team's value becom
 
 A record holds only the modification time and the line's ID that the team's entry had at that moment. It is a
 cache: without it, the push reports a conflict, and starts warn.
-
-A ``versions`` record lists the entry's previous versions that were a choice, so that they return as one.
 """
 
 from __future__ import annotations
@@ -16,16 +14,13 @@ import os
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import Literal, TypeAlias
 
 from factorywager.errors import StoreError
 from factorywager.model import Ref
 from factorywager.system.files.private import create_private, make_private_directory, try_remove
 
 from .known_copies import locate_records
-
-if TYPE_CHECKING:
-    from factorywager.model.info import Version
 
 RecordKind: TypeAlias = Literal["override", "choice", "versions"]
 
@@ -34,15 +29,15 @@ def record_override(
     store: str, own: Ref, team_modified: datetime, lineage: Sequence[str], kind: RecordKind = "override"
 ) -> None:
     """Record that the user set an entry while the team's entry had this date and lineage."""
-    _write_record(store, own, kind, " ".join([team_modified.isoformat(), *lineage[:1]]))
+    write_record(store, own, kind, " ".join([team_modified.isoformat(), *lineage[:1]]))
 
 
 def restore_override(store: str, own: Ref, record: str) -> None:
     """Put back the result of `read_override`, with the value that it was for."""
-    _write_record(store, own, "override", record)
+    write_record(store, own, "override", record)
 
 
-def _write_record(store: str, own: Ref, kind: RecordKind, record: str) -> None:
+def write_record(store: str, own: Ref, kind: RecordKind, record: str) -> None:
     with suppress(StoreError, OSError):
         replace_record(_locate_record(store, own, kind), record)
 
@@ -57,10 +52,10 @@ def replace_record(path: str, text: str) -> None:
 
 def read_override(store: str, own: Ref) -> str:
     """Return the record of which of the team's values an entry has replaced; empty if there is none."""
-    return _read_record(store, own, "override")
+    return read_record(store, own, "override")
 
 
-def _read_record(store: str, own: Ref, kind: RecordKind) -> str:
+def read_record(store: str, own: Ref, kind: RecordKind) -> str:
     try:
         with open(_locate_record(store, own, kind), "rb") as file:
             return file.read().decode(errors="replace")
@@ -99,20 +94,6 @@ def copy_choice(store: str, own: Ref, copy: Ref) -> bool:
 def forget_choice(store: str, own: Ref) -> None:
     """Call this when the entry gets another value, or the team gets this one."""
     try_remove(_locate_record(store, own, "choice"))
-
-
-def record_chosen_version(store: str, own: Ref, version: Version) -> None:
-    """Record that a version, which has just been replaced, was the user's choice."""
-    _write_record(store, own, "versions", f"{_read_record(store, own, 'versions')}{_identify(version)}\n")
-
-
-def was_chosen(store: str, own: Ref, version: Version) -> bool:
-    """Whether a previous version was the user's choice."""
-    return _identify(version) in _read_record(store, own, "versions").splitlines()
-
-
-def _identify(version: Version) -> str:
-    return f"{version.number} {version.written}"  # a purged entry starts at 1 again
 
 
 def _locate_record(store: str, own: Ref, kind: RecordKind) -> str:

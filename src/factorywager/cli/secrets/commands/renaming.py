@@ -23,6 +23,7 @@ from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
 from factorywager.project.inventory import ValueLocation, take_inventory
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.team.checkout import find_readers
+from factorywager.project.team.chosen_versions import copy_chosen_versions
 from factorywager.project.team.copies import read_entries, wipe_entries
 from factorywager.project.team.file import list_team_entries
 from factorywager.project.team.overrides import has_choice
@@ -288,6 +289,7 @@ def move_choices(session: Session, moves: Sequence[_Move]) -> None:
         store = old.operations
         if new.operations is not store:
             continue
+        copy_chosen_versions(store.name, old.ref, new.ref)
         if has_choice(store.name, old.ref):
             updater.keep_personal(new.ref)
 
