@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
@@ -48,7 +49,7 @@ def _list_folders(files: Sequence[str], directory: str | None) -> Iterator[str]:
 
 def _is_trusted(path: str) -> bool:
     """Another user's /tmp/.env must not set the variables of a program below /tmp."""
-    if os.name == "nt":
+    if sys.platform == "win32":
         return True
     is_shared_folder = os.stat(os.path.dirname(path)).st_mode & 0o002
     return not is_shared_folder or os.stat(path).st_uid in (0, os.geteuid())
