@@ -74,8 +74,9 @@ def test_a_pull_at_the_root_ends_an_apps_personal_value_until_it_is_restored(ali
     web = enter(alice, "web")
     answer(web, "set API_TOKEN", ("Value for", NEW), ("[y/n/mine]", "mine"))
     alice.fw("team pull API_TOKEN --force")
-    web.fw("rotate API_TOKEN --driver generated --yes")
+    web.fw("set API_TOKEN", stdin=LIVE)
     web.fw("team push --yes")
+    assert "team push" in web.fw("secret restore API_TOKEN").err  # the pulled value was not personal
     web.fw("secret restore API_TOKEN 2")
     assert "personal" in web.fw("team push --yes", status=NEEDS_ATTENTION).unwrapped
 
