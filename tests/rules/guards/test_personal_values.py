@@ -75,6 +75,14 @@ def test_a_replaced_personal_value_is_personal_again_after_a_rename_and_a_restor
     assert SKIPS in team.carol.fw("team push --yes", status=22).unwrapped
 
 
+def test_a_personal_value_that_was_shared_is_not_personal_after_a_restore(team):
+    choose_value(team.carol, "set")
+    team.carol.fw("team push API_KEY")
+    team.carol.fw("set API_KEY", stdin=NEW)
+    team.carol.fw("team push API_KEY")
+    assert "fw team push API_KEY" in team.carol.fw("secret restore API_KEY").unwrapped
+
+
 def test_a_version_from_before_a_personal_value_is_not_personal_after_a_restore(team):
     team.carol.fw("set API_KEY", stdin=NEW)
     choose_value(team.carol, "set")

@@ -230,6 +230,7 @@ class TeamCopyUpdater:
         session.run(copies.record_copies(same))
         for pair in same:
             forget_choice(copies.own.name, pair.own)
+            session.run(record_current_version(copies.own, pair.own))
 
         if session.intent.overrides_team and not in_team and not session.dry_run:
             written = list(_omit_deleted(stale))

@@ -18,6 +18,7 @@ from factorywager.model.reference import holds_reference
 from factorywager.model.secret import is_protected
 from factorywager.operations import Operations, leaks
 from factorywager.operations.checked import overwrite
+from factorywager.project.team.chosen_versions import record_current_version
 from factorywager.project.team.known_copies import update_copy_date
 from factorywager.stores.abilities import Former
 from factorywager.stores.full_entry import FullEntry, TransfersFullEntries
@@ -181,6 +182,7 @@ def _drop_versions(operations: Operations, ref: Ref, values: Sequence[Secret], w
     yield from operations.administer(Verb.SET, drop, *ref)
     if written is not None and (info := (yield from _find_info(operations, ref))) and info.modified is not None:
         update_copy_date(operations.name, ref, written, info.modified)
+        yield from record_current_version(operations, ref)
 
 
 def _read_previous(operations: Operations, ref: Ref) -> Flow[list[Former]]:
