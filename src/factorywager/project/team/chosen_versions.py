@@ -1,6 +1,6 @@
 """Records which versions of an entry were the user's choice, so that a restored one is personal again.
 
-The current version's line has only its number, because a keyring dates a version anew when it is replaced. A previous
+The current version's line has only its number, because a keyring changes its time when it is replaced. A previous
 one's has its time too, because a rename or `fw protect` changes the numbers.
 """
 
