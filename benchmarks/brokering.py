@@ -16,8 +16,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from projects import find_node
-
 from factorywager.addons.bench.measure import SkippedCase
 from factorywager.addons.bench.worker import Worker
 from harness.servers.web_server import Authority
@@ -74,7 +72,7 @@ def cases(stack: ExitStack) -> Iterator[Worker | SkippedCase]:
         "none": ("no broker", [], []),
         "library": ("factorywager", [ours, "run"], [ours, "run", "--broker"]),
     }
-    node, script = find_node(), next(filter(Path.exists, _VARLOCK), None)
+    node, script = shutil.which("node"), next(filter(Path.exists, _VARLOCK), None)
     if node is None or script is None:
         yield SkippedCase("varlock's proxy", "not installed: install Node and `npm install --prefix benchmarks`")
     else:

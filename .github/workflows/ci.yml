@@ -40,22 +40,17 @@ jobs:
         run: >-
           docker run --rm --init --privileged --shm-size 1g
           --volume "$PWD:/checkout:ro" --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro"
-          python:3.11-bookworm /checkout/.ci/container
+          python:3.15-bookworm /checkout/.ci/container
 
   macos:
     runs-on: macos-15
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.15"]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         id: python
         with:
-          python-version: ${{ matrix.python }}
-      # The lock files are complete.  Without --no-deps, the pip of Python 3.11 rejects a dependency that has an extra.
+          python-version: "3.15"
       - name: Install the test packages
         run: |
           python -m pip install --no-deps --require-hashes -r requirements/quick.txt
@@ -128,16 +123,12 @@ jobs:
   windows:
     runs-on: windows-2022
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.15"]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         id: python
         with:
-          python-version: ${{ matrix.python }}
+          python-version: "3.15"
       - name: Install the test packages
         run: |
           python -m pip install --no-deps --require-hashes -r requirements/quick.txt

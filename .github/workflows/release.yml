@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: .ci/release python dist "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - run: test "v$(python -c 'import sys; sys.path.insert(0, "src"); import factorywager; print(factorywager.__version__)')" = "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f  # v7.0.0
@@ -46,7 +46,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: python -m pip install --require-hashes -r requirements/audit.txt
       # Without --strict, a package that the advisory service does not know would pass.
       - run: python -m pip_audit --strict --disable-pip --require-hashes -r requirements/users.txt
@@ -66,7 +66,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c  # v8.0.1
         with:
           name: dist

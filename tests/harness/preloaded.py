@@ -34,7 +34,7 @@ from typing import IO
 import factorywager
 from factorywager.stores.vault import keys
 from factorywager.stores.vault.wire import Argon2Cost, Mode, VaultHeader
-from factorywager.system.libc import call
+from factorywager.system.libc import open_pidfd
 
 PROGRAM = str(Path(factorywager.__file__).with_name("__main__.py"))
 
@@ -170,8 +170,6 @@ _MODULES = """apsw cryptography.hazmat.primitives.ciphers.aead cryptography.hazm
     factorywager.addons.diagnostics.commands.status factorywager.addons.integrations.commands.integrate
     factorywager.addons.scan.commands.scan factorywager.stores.spelling"""
 
-_PIDFD_OPEN = 434  # on every architecture; conda-forge builds Python without `os.pidfd_open`
-
 # --- in the warm interpreter --------------------------------------------------------------------
 
 
@@ -219,7 +217,7 @@ def _serve(requests: socket.socket) -> None:
             _report(report, pid)
             for descriptor in descriptors:
                 os.close(descriptor)
-            waiting.register(call("syscall", _PIDFD_OPEN, pid, 0), selectors.EVENT_READ, (pid, report))
+            waiting.register(open_pidfd(pid), selectors.EVENT_READ, (pid, report))
 
 
 def _report(into: int, number: int) -> None:

@@ -78,9 +78,9 @@ os.environ["DATABASE_URL"] = "sqlite:///made-up"
 assert database()["NAME"] == "made-up"
 """,
     "scan": """
-import zstandard
+import hyperscan
 Secrets().set("com.example.tool", "token", "made-up-Token-123")
-Path("notes.zst").write_bytes(zstandard.compress(b"made-up-Token-123"))
+Path("notes").write_text("made-up-Token-123")
 assert main(["scan", "."]) == 20
 """,
     "aws": """

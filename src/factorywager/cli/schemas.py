@@ -136,7 +136,7 @@ def _object(kind: Any) -> dict[str, Any]:
     return {
         "type": "object",
         "properties": {name: _build_schema(hint) for name, hint in hints.items()},
-        # not `__required_keys__`: before Python 3.14 it ignores NotRequired in annotations that are strings
+        # not `__required_keys__`: it ignores NotRequired in annotations that are strings
         "required": [name for name, hint in hints.items() if get_origin(hint) is not NotRequired],
         "additionalProperties": False,
     }

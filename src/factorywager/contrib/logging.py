@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import sys
 from collections.abc import Mapping
 from typing import Any
 
@@ -52,42 +51,9 @@ class RedactingFilter(logging.Filter):
         self._redactor = Redactor(values)
         hooks.install_reports(self._redactor)
 
-    def filter(self, record: logging.LogRecord) -> Any:
+    def filter(self, record: logging.LogRecord) -> logging.LogRecord:
         """The record, without values."""
-        clean = redact_record(self._redactor, record)
-        if clean is record or sys.version_info >= (3, 12):
-            return clean
-
-        handler = _find_calling_handler()
-        if handler is None:
-            vars(record).update(vars(clean))
-            return record
-
-        following = logging.Filterer()
-        following.filters = handler.filters[handler.filters.index(self) + 1 :]
-        if following.filter(clean):
-            handler.acquire()
-            try:
-                handler.emit(clean)
-            finally:
-                handler.release()
-        return False
-
-
-def _find_calling_handler() -> logging.Handler | None:
-    """Return the handler whose filters are running, if Python 3.11's `Handler.handle` called them.
-
-    That takes no other record from a filter, as it does from 3.12 on.  So the filter gives the handler its copy.
-    """
-    frame = sys._getframe(2)
-    handling = frame.f_back
-    if frame.f_code is not _FILTER or handling is None or handling.f_code is not _HANDLE:
-        return None
-    handler: logging.Handler = frame.f_locals["self"]
-    return handler
-
-
-_FILTER, _HANDLE = logging.Filterer.filter.__code__, logging.Handler.handle.__code__
+        return redact_record(self._redactor, record)
 
 
 class RedactingProcessor:

@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 
 def reject_during_shutdown() -> None:
-    """Raise `RuntimeError` if Python is shutting down, when version 3.11 would wait forever for a thread to start."""
+    """Raise `RuntimeError` if Python is shutting down, when no thread can start."""
     if sys.is_finalizing():
         raise RuntimeError("cannot start a thread, because Python is shutting down")
 
@@ -22,7 +22,6 @@ def start_daemon_thread(function: Callable[[], object], name: str) -> threading.
     Raises:
         RuntimeError: the user's limit of threads is reached, or Python is shutting down.
     """
-    reject_during_shutdown()
     thread = threading.Thread(target=function, name=f"factorywager-{name}", daemon=True)
     thread.start()
     return thread

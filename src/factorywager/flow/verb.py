@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import sys
 from collections.abc import Callable, Coroutine
 from types import FunctionType
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
@@ -122,14 +121,9 @@ def _mark_coroutine_function(function: F) -> F:
     Otherwise frameworks run it on a thread and drop its result, and `unittest.mock` replaces it with a mock whose
     results cannot be awaited.
     """
-    if sys.version_info >= (3, 12):
-        from inspect import markcoroutinefunction
+    from inspect import markcoroutinefunction
 
-        return markcoroutinefunction(function)
-    from asyncio import coroutines
-
-    function._is_coroutine = coroutines._is_coroutine  # type: ignore[attr-defined]
-    return function
+    return markcoroutinefunction(function)
 
 
 def _wrap_blocking(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:

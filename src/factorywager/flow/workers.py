@@ -95,7 +95,7 @@ async def run_in_worker(function: Callable[[], T], deadline: Deadline, what: str
         return await asyncio.wait_for(future, deadline.remaining())
     except TimeoutError:
         if future.done() and not future.cancelled():
-            return future.result()  # it came with the deadline: from 3.12 on `wait_for` reports the deadline even then
+            return future.result()  # it came with the deadline: `wait_for` reports the deadline even then
         call.abandon()
         raise deadline.error(what) from None
     except asyncio.CancelledError:

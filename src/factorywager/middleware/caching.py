@@ -7,9 +7,8 @@ passes through the stack without calling the store. Otherwise `Cache.take_counts
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
-from functools import partial, update_wrapper
+from functools import wraps
 from typing import Any, TypeAlias
 
 from factorywager.flow import Flow
@@ -88,7 +87,7 @@ def make_cached_get(
     """
     lookup = cache.lookup
 
-    @partial(_imitate_method, uncached)
+    @wraps(uncached)
     def get(service: Any = missing, name: Any = missing) -> Any:
         try:
             value = lookup((service, name) if name is not missing else (default_service, service))
@@ -99,7 +98,7 @@ def make_cached_get(
     if wrap is None:
         return get
 
-    @partial(_imitate_method, uncached)
+    @wraps(uncached)
     def get_wrapped(service: Any = missing, name: Any = missing) -> Any:
         key = (service, name) if name is not missing else (default_service, service)
         try:
@@ -117,7 +116,7 @@ def make_cached_get_many(
     """Wrap ``get_many`` with a cache lookup that must find all names. See `make_cached_get`."""
     lookup_all = cache.lookup_all
 
-    @partial(_imitate_method, uncached)
+    @wraps(uncached)
     def get_many(service: Any = None, names: Any = None) -> Any:
         owner, wanted = (None, service) if names is None else (service, names)  # as in get_many(["name"])
         if wanted and isinstance(wanted, (list, tuple)):
@@ -131,13 +130,3 @@ def make_cached_get_many(
         return uncached(service, names)
 
     return get_many
-
-
-def _imitate_method(method: Callable[..., Any], wrapper: Callable[..., Any]) -> Callable[..., Any]:
-    """Give a function the name, docstring and signature of a bound method."""
-    update_wrapper(wrapper, method)
-    if sys.version_info[:3] == (3, 11, 0):  # its `inspect` unwraps the method too, and shows ``self``
-        from inspect import signature
-
-        vars(wrapper)["__signature__"] = signature(method)
-    return wrapper

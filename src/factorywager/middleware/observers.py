@@ -88,7 +88,7 @@ class Event(_Fields):
         def _replace(self, /, **changes):
             return type(self)(**{**self._asdict(), **changes})
 
-        __replace__ = _replace  # copy.replace, from Python 3.13 on
+        __replace__ = _replace  # for `copy.replace`
 
 
 Observer: TypeAlias = Callable[[Event], object]

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import sys
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -13,11 +12,7 @@ if TYPE_CHECKING:
 else:
     try:
         from _blake2 import blake2b
-
-        if sys.version_info >= (3, 12):
-            from _sha2 import sha256
-        else:
-            from _sha256 import sha256
+        from _sha2 import sha256
     except ImportError:  # another Python, or one that is built to use OpenSSL's only
         from hashlib import blake2b, sha256
 

@@ -70,7 +70,7 @@ else:
                 raise TypeError(f"Got unexpected field names: {list(changes)!r}")
             return instance
 
-        __replace__ = _replace  # copy.replace, from Python 3.13 on
+        __replace__ = _replace  # for `copy.replace`
 
         def _asdict(self):
             return dict(zip(self._fields, self, strict=True))

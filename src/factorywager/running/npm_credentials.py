@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -123,7 +124,7 @@ def build_global_npmrc(program: str, prepared: ChildEnvironment) -> Flow[bytes |
         program: npm, or what is installed beside it.
     """
     logins = {name: value for name, value in prepared.environment.items() if name.startswith(_LOGIN_PREFIX)}
-    if not logins or not hasattr(os, "memfd_create"):
+    if not logins or sys.platform != "linux":
         return None
     path = yield from _find_global_path(program, prepared)
     if path is None:

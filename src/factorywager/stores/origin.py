@@ -49,7 +49,7 @@ def parse_origin(url: str, port: int, what: str, hint: str) -> str:
     try:
         parts = urlsplit(f"{scheme}://{rest}")
         if rest.startswith("["):
-            IPv6Address(parts.hostname)  # `urlsplit` checks it only from Python 3.11.4 on
+            IPv6Address(parts.hostname)  # `urlsplit` also accepts the "IPvFuture" of RFC 3986
     except ValueError:  # brackets around something other than an IPv6 address
         raise ArgumentValueError(f"{what} is invalid", hint=hint) from None
 

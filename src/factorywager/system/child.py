@@ -19,6 +19,7 @@ from factorywager.flow.request import Deadline
 from factorywager.flow.threads import reject_during_shutdown, start_daemon_thread
 
 from .files.descriptor import make_reader, wait_readable
+from .libc import open_pidfd
 from .start import start_process
 
 if TYPE_CHECKING:
@@ -83,7 +84,7 @@ class ChildProcess:
         assert self._process.stdout is not None
         self._output: IO[bytes] = self._process.stdout
         self._read_output = make_reader(self._output.fileno())
-        self._watch = _open_pidfd(self._process.pid)
+        self._watch = open_pidfd(self._process.pid)
         # A thread closes its own pipe. It outlives `stop` if a daemon holds the other end, and after a signal it
         # retries with the descriptor's number, which must not belong to another file by then.
         self._pipes_to_close = [self._process.stdin, self._output, self._process.stderr]
@@ -147,10 +148,8 @@ class ChildProcess:
         if sys.platform == "linux":
             import resource
 
-            from .libc import exchange_limits
-
             with suppress(OSError):  # it has ended
-                exchange_limits(self._process.pid, resource.RLIMIT_DATA, (size, size))
+                resource.prlimit(self._process.pid, resource.RLIMIT_DATA, (size, size))
 
     def write(self, data: bytes) -> None:
         """Write to its standard input.
@@ -312,11 +311,3 @@ class ChildProcess:
                 self._stderr += chunk[: _MAX_STDERR - len(self._stderr)]
                 if self._output.closed:  # `stop` has finished, so this comes from a daemon, which may never end
                     return
-
-
-def _open_pidfd(pid: int) -> int | None:
-    """A descriptor that becomes readable when the process ends, before it is collected; Linux from 5.3 on."""
-    if sys.platform == "linux":
-        with suppress(AttributeError, OSError):
-            return os.pidfd_open(pid)
-    return None

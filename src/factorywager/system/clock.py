@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import sys
 import time
-from typing import Final
-
-_CLOCK_BOOTTIME: Final = 7  # linux/time.h; `time` lacks it in Pythons that were built for an old glibc
 
 
 def read_uptime() -> float:
     """Return the seconds on a clock that is never set, and that keeps running during sleep."""
     if sys.platform == "linux":
-        return time.clock_gettime(_CLOCK_BOOTTIME)
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
     if sys.platform == "win32":
         return time.monotonic()
     return time.clock_gettime(time.CLOCK_MONOTONIC)  # on macOS, the clock behind `time.monotonic` stops

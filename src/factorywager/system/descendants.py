@@ -10,7 +10,6 @@ from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
 
-from .libc import exchange_limits
 from .proc_stat import read_proc_stat
 
 # Linux has not enforced RLIMIT_LOCKS since 2.4.25, but every child inherits it. Unlike a variable or a descriptor, it
@@ -64,8 +63,10 @@ def find_descendant(mark: int, text: str) -> int | None:
 def has_mark(pid: int, mark: int, limit: int = _RLIMIT_LOCKS) -> bool:
     """Whether a process has a mark of `set_mark`."""
     if sys.platform == "linux":
+        import resource
+
         with suppress(OSError):  # it has ended, or is another user's
-            return exchange_limits(pid, limit)[0] == mark
+            return resource.prlimit(pid, limit)[0] == mark
     return False
 
 

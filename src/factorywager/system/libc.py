@@ -9,6 +9,9 @@ from typing import Final
 _SET_PDEATHSIG: Final = 1  # linux/prctl.h
 _SET_DUMPABLE: Final = 4
 _MFD_CLOEXEC: Final = 1  # linux/memfd.h
+_MFD_ALLOW_SEALING: Final = 2
+_PIDFD_SEND_SIGNAL: Final = 424  # asm-generic/unistd.h, which x86-64 and Arm follow for these
+_PIDFD_OPEN: Final = 434
 _KILL: Final = 9  # signal(7); Windows lacks `signal.SIGKILL`
 
 
@@ -30,32 +33,31 @@ def call(function: str, *arguments: int | None) -> int | None:
         return None
 
 
-def create_memory_file(name: str) -> int:
+def create_memory_file(name: str, *, sealable: bool = False) -> int:
     """Call memfd_create(2), which `os` lacks in Pythons that were built for an old glibc, such as conda-forge's."""
+    flags = _MFD_CLOEXEC | (_MFD_ALLOW_SEALING if sealable else 0)
     if sys.platform == "linux" and hasattr(os, "memfd_create"):
-        return os.memfd_create(name)
+        return os.memfd_create(name, flags)
     import ctypes
 
-    descriptor = int(ctypes.CDLL(None, use_errno=True).memfd_create(os.fsencode(name), _MFD_CLOEXEC))
+    descriptor = int(ctypes.CDLL(None, use_errno=True).memfd_create(os.fsencode(name), flags))
     if descriptor < 0:
         raise OSError(number := ctypes.get_errno(), os.strerror(number))
     return descriptor
 
 
-def exchange_limits(pid: int, limit: int, new: tuple[int, int] | None = None) -> tuple[int, int]:
-    """Call prlimit(2), which `resource` lacks in the oldest such Pythons. Returns the previous soft and hard limit."""
-    if sys.platform == "linux":
-        import resource
+def open_pidfd(pid: int) -> int | None:
+    """Call pidfd_open(2), which such Pythons lack too. The descriptor becomes readable when the process ends.
 
-        if hasattr(resource, "prlimit"):
-            return resource.prlimit(pid, limit) if new is None else resource.prlimit(pid, limit, new)
-    import ctypes
+    Returns ``None`` if the process is gone, and on any other system than Linux from 5.3 on.
+    """
+    descriptor = call("syscall", _PIDFD_OPEN, pid, 0) if sys.platform == "linux" else None
+    return None if descriptor is None or descriptor < 0 else descriptor
 
-    pair = ctypes.c_int64 * 2
-    previous = pair()
-    if ctypes.CDLL(None, use_errno=True).prlimit64(pid, limit, new and pair(*new), previous):
-        raise OSError(number := ctypes.get_errno(), os.strerror(number))
-    return previous[0], previous[1]
+
+def kill_pidfd(descriptor: int) -> None:
+    """Kill the process of a descriptor from `open_pidfd`, unless it has ended."""
+    call("syscall", _PIDFD_SEND_SIGNAL, descriptor, _KILL, None, 0)
 
 
 def disable_core_dumps() -> None:

@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from .descendants import list_processes
+from .libc import kill_pidfd, open_pidfd
 
 if TYPE_CHECKING:
     from .child import ChildProcess
@@ -31,11 +32,9 @@ def stop_tree(child: ChildProcess) -> Iterator[None]:
         yield
     finally:
         child.kill()
-        if sys.platform == "linux":
-            for descriptor in descendants:
-                with suppress(OSError):  # it has exited
-                    signal.pidfd_send_signal(descriptor, signal.SIGKILL)
-                os.close(descriptor)
+        for descriptor in descendants:
+            kill_pidfd(descriptor)
+            os.close(descriptor)
 
 
 def _open_descendants(pid: int) -> list[int]:
@@ -49,6 +48,6 @@ def _open_descendants(pid: int) -> list[int]:
         while pending:
             descendant = pending.pop()
             pending += children.pop(descendant, [])
-            with suppress(AttributeError, OSError):
-                descriptors.append(os.pidfd_open(descendant))
+            if (descriptor := open_pidfd(descendant)) is not None:
+                descriptors.append(descriptor)
     return descriptors

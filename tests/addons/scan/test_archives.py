@@ -11,10 +11,10 @@ import random
 import tarfile
 import zipfile
 from collections.abc import Callable
+from compression import zstd
 from pathlib import Path
 
 import pytest
-import zstandard
 
 from factorywager.addons.scan.scan import ScanReport
 from factorywager.addons.scan.unpacking import UnpackLimits
@@ -55,7 +55,7 @@ _PACKERS: dict[str, tuple[Callable[[bytes], bytes], str]] = {
     "gz": (gzip.compress, "!"),
     "bz2": (bz2.compress, "!"),
     "xz": (lzma.compress, "!"),
-    "zst": (zstandard.compress, "!"),
+    "zst": (zstd.compress, "!"),
 }
 
 
@@ -85,7 +85,7 @@ def test_several_streams_in_one_file_are_all_unpacked(
         "gz": gzip.compress,
         "bz2": bz2.compress,
         "xz": lzma.compress,
-        "zst": zstandard.compress,
+        "zst": zstd.compress,
     }.items():
         (tmp_path / name).write_bytes(pack(b"one\n") + pack(_TEXT))
     assert sorted(each.line for each in search(tmp_path).findings) == [3, 3, 3, 3]

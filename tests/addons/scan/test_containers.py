@@ -11,10 +11,10 @@ import tarfile
 import zipfile
 import zlib
 from collections.abc import Callable
+from compression import zstd
 from pathlib import Path
 
 import pytest
-import zstandard
 
 from factorywager.addons.scan.scan import ScanReport
 from harness.parts import require
@@ -70,7 +70,7 @@ _MAKERS: dict[str, Callable[[Path], object]] = {
     "lzma alone": _lzma_alone,
     "zlib": lambda path: path.write_bytes(zlib.compress(_TEXT)),
     "zst behind a skippable frame": lambda path: path.write_bytes(
-        b"\x53\x2a\x4d\x18\4\0\0\0abcd" + zstandard.compress(_TEXT)
+        b"\x53\x2a\x4d\x18\4\0\0\0abcd" + zstd.compress(_TEXT)
     ),
     "a zip behind a program": lambda path: _zip(path, before=b"#!/bin/sh\nexec unzip $0\n" + b"#" * 5000),
     "an extension of Chromium": lambda path: _zip(path, before=b"Cr24\3\0\0\0\4\0\0\0abcd"),

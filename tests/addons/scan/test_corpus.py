@@ -12,10 +12,10 @@ import tarfile
 import zipfile
 from collections import Counter
 from collections.abc import Callable, Sequence
+from compression import zstd
 from pathlib import Path
 
 import pytest
-import zstandard
 
 from factorywager.addons.scan.scan import Scope, scan
 from factorywager.flow import blocking
@@ -64,7 +64,7 @@ def _into_tar(tree: Path, name: str, text: bytes) -> None:
 
 
 def _into_packed(tree: Path, name: str, text: bytes) -> None:
-    pack = (gzip.compress, lzma.compress, zstandard.compress)[len(text) % 3]
+    pack = (gzip.compress, lzma.compress, zstd.compress)[len(text) % 3]
     (tree / f"{name}.packed").write_bytes(pack(text))
 
 

@@ -132,7 +132,7 @@ def test_env_file_warns_of_an_unportable_value_only_once_across_several_reads(
     assert served.communicate(timeout=WAIT_TIMEOUT)[1].count("A: ") == 1
 
 
-needs_memory_files = pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="only Linux has files in memory")
+needs_memory_files = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has files in memory")
 linked = pytest.mark.parametrize("served", [["--link"]], indirect=True, ids=["link"])
 
 

@@ -285,7 +285,7 @@ def test_canceling_an_asyncio_task_kills_its_running_program(tmp_path: Path) -> 
 
 def test_child_processes_work_without_pidfd_open(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """As on macOS."""
-    monkeypatch.delattr(os, "pidfd_open")
+    monkeypatch.setattr("factorywager.system.child.open_pidfd", lambda pid: None)
     test_run_passes_stdin_and_returns_status_stdout_and_stderr()
     with ChildProcess(
         code("import os, signal\nif os.fork() == 0: signal.pause()\nos.write(1, b'said'); os._exit(0)")
@@ -300,7 +300,7 @@ def test_child_processes_work_without_pidfd_open(monkeypatch: pytest.MonkeyPatch
 
 
 def test_run_raises_if_no_thread_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delattr(os, "pidfd_open")
+    monkeypatch.setattr("factorywager.system.child.open_pidfd", lambda pid: None)
     monkeypatch.setattr(threading.Thread, "start", _no_thread)
     with pytest.raises(RuntimeError, match="can't start"):
         run("import signal; signal.pause()")

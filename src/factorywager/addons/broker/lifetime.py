@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import os
-import sys
 from typing import Final
 
 from factorywager.system.descendants import find_descendant
+from factorywager.system.libc import open_pidfd
 
 _POLL_INTERVAL: Final = 1.0  # seconds, on systems without pidfd_open(2)
 
@@ -25,15 +25,7 @@ async def wait_for_command(pipe: int, mark: int, password: str) -> None:
 
 async def _wait_for_exit(pid: int) -> None:
     """Wait until a process has ended; without pidfd_open(2), only for a while."""
-    descriptor = None
-    if sys.platform == "linux" and hasattr(os, "pidfd_open"):
-        try:
-            descriptor = os.pidfd_open(pid)
-        except ProcessLookupError:
-            return
-        except OSError:  # the kernel is older than 5.3
-            pass
-
+    descriptor = open_pidfd(pid)
     if descriptor is None:
         await asyncio.sleep(_POLL_INTERVAL)
         return

@@ -14,7 +14,7 @@ from typing import Final
 
 ASIDE_SUFFIX: Final = ".sandbox"  # the suffix of a file that was renamed to get it out of the way
 MAX_FILE_BYTES: Final = 64 << 20  # bytes of a file that is read
-O_PATH: Final[int] = getattr(os, "O_PATH", 0o10000000)  # asm-generic/fcntl.h; conda-forge's Python 3.11.0 lacks it
+O_PATH: Final[int] = getattr(os, "O_PATH", 0o10000000)  # asm-generic/fcntl.h; other systems import this module too
 
 
 @contextmanager

@@ -202,18 +202,18 @@ class DecompressingReader(io.RawIOBase):
 
 
 class ZstdReader(io.RawIOBase):
-    """zstandard's stream, which raises on damage what the standard library raises."""
+    """A zstd stream. Damage in any frame raises `EOFError`, and only after the data before it has been read."""
 
     def __init__(self, raw: IO[bytes]) -> None:
-        import zstandard
+        from compression import zstd
 
-        self._error = zstandard.ZstdError
-        decompressor = zstandard.ZstdDecompressor(max_window_size=_MAX_WINDOW_SIZE)
-        self._stream = decompressor.stream_reader(raw, read_across_frames=True, closefd=False)
+        self._error = zstd.ZstdError
+        window = _MAX_WINDOW_SIZE.bit_length() - 1
+        self._stream = zstd.ZstdFile(raw, options={zstd.DecompressionParameter.window_log_max: window})
 
     def readinto(self, into: Any) -> int:
         try:
-            return self._stream.readinto(into)
+            return self._stream.readinto1(into)
         except self._error:
             raise EOFError from None
 

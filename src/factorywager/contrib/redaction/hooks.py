@@ -138,7 +138,7 @@ def _thread_excepthook(present: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _print(info: Any, heading: str | None = None) -> None:
-    """Print an exception as the interpreter does, which until Python 3.12 reads the lines of source itself."""
+    """Print an exception as the interpreter does."""
     if sys.stderr is not None:
         text = "".join(traceback.format_exception(*info))
         sys.stderr.write(text if heading is None else f"{heading}\n{text}")

@@ -75,7 +75,7 @@ def _values(document: Document) -> dict[str, str]:
         document.reject_line(error.lineno, "expected a [section] header before this line")
     except configparser.ParsingError as error:
         document.reject_syntax(error.errors[0][0] if error.errors else 1, "expected name = value")
-    except (configparser.Error, AttributeError):  # CPython 3.11 to 3.13 raise the latter
+    except configparser.Error:
         raise CorruptError(f"{document.file}: not a valid INI file") from None
     return {
         join_key_path((section, option)): value

@@ -21,6 +21,7 @@ from factorywager.flow import Deadline
 from factorywager.system.detached import run_with_input
 from factorywager.system.files.descriptor import wait_readable
 from factorywager.system.files.private import write_all
+from factorywager.system.libc import open_pidfd
 from factorywager.system.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
@@ -53,10 +54,7 @@ class TerminalClipboard:
         self._shell = os.getppid()  # it ends at logout
         if sys.platform != "win32":
             self._shell = os.getsid(self._shell)
-        self._end: int | None = None  # a descriptor that becomes readable then
-        if sys.platform == "linux":
-            with suppress(AttributeError, OSError):  # from 5.3 on
-                self._end = os.pidfd_open(self._shell)
+        self._end = open_pidfd(self._shell)  # becomes readable then
 
     def put(self, value: Secret) -> None:
         """Send a value to the terminal's clipboard.

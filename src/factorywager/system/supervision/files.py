@@ -22,6 +22,7 @@ from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 from factorywager.system.files.private import write_all
 from factorywager.system.files.reading import open_no_follow
 from factorywager.system.files.writing import write_atomically
+from factorywager.system.libc import create_memory_file
 
 from .child import run_after_exit
 from .named_pipe import make_exists_error
@@ -37,6 +38,8 @@ _PREFIX: Final = "fw-run-"
 _NAME_LENGTH: Final = len(_PREFIX) + 9  # 1.7 and earlier use ten digits, and do not lock their folders
 _SHARED: Final = "/dev/shm"  # noqa: S108 - a tmpfs for everyone: what is made there is private
 _IN_MEMORY: Final = (b"tmpfs", b"ramfs")
+_ADD_SEALS: Final = 1033  # linux/fcntl.h; `fcntl` lacks these in Pythons that were built for an old glibc
+_ALL_SEALS: Final = 0b1111  # F_SEAL_SEAL, F_SEAL_SHRINK, F_SEAL_GROW and F_SEAL_WRITE
 
 
 class MemoryFiles:
@@ -69,9 +72,7 @@ class MemoryFiles:
             PlatformError: the system does not support memory files.
         """
         try:
-            if sys.platform == "darwin":
-                raise OSError
-            descriptor = os.memfd_create(name, os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
+            descriptor = create_memory_file(name, sealable=True)
         except (AttributeError, OSError):
             raise PlatformError(
                 f"cannot pass {name} as an anonymous in-memory file on this system",
@@ -80,11 +81,7 @@ class MemoryFiles:
 
         write_all(descriptor, value)
         os.fchmod(descriptor, mode)  # 0777 without that, which psql and ssh refuse
-        fcntl.fcntl(
-            descriptor,
-            fcntl.F_ADD_SEALS,
-            fcntl.F_SEAL_SEAL | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_WRITE,
-        )
+        fcntl.fcntl(descriptor, _ADD_SEALS, _ALL_SEALS)
 
         previous = self._descriptors.get(name)  # its path stays, and leads to the new value from now on
         try:
@@ -119,7 +116,7 @@ class FileLink:
     """
 
     def __init__(self, path: str) -> None:
-        if not hasattr(os, "memfd_create"):
+        if sys.platform != "linux":
             raise PlatformError(
                 "this system does not support anonymous in-memory files", hint="omit --link to use a named pipe instead"
             )

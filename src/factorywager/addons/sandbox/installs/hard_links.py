@@ -39,10 +39,9 @@ class InstalledFiles:
             if known.get(directory) != _read_stamp(directory) and not _is_npm_only(directory):
                 try:
                     copy_linked_files(directory)
-                except (OSError, RecursionError) as error:  # `os.fwalk` is recursive in Python 3.11
-                    reason = error.strerror if isinstance(error, OSError) else "it is nested too deeply"
+                except OSError as error:
                     raise PlatformError(
-                        f"cannot separate {directory} from the package cache: {reason}",
+                        f"cannot separate {directory} from the package cache: {error.strerror}",
                         hint="delete that directory, then run the command again",
                     ) from None
 
