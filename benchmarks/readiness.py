@@ -110,7 +110,7 @@ def _worked(process: Path) -> tuple[Path, list[str]]:
     """A process, and the time for which it has run, unless it has ended."""
     try:
         return process, process.joinpath("stat").read_text().rpartition(")")[2].split()[11:13]
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return process, []
 
 
@@ -118,6 +118,6 @@ def _proportional(process: Path) -> float:
     """The bytes of a process; of a page that several have, its share. One that has ended has none."""
     try:
         lines = process.joinpath("smaps_rollup").read_text().splitlines()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return 0.0
     return sum(int(line.split()[1]) for line in lines if line.startswith("Pss:")) * 1024.0

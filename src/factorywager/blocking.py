@@ -160,7 +160,7 @@ class Changes:
     def __del__(self) -> None:
         try:
             self.close()
-        except (AttributeError, TypeError):  # never begun; or the interpreter ends, and has cleared the modules
+        except AttributeError, TypeError:  # never begun; or the interpreter ends, and has cleared the modules
             return
 
     def close(self) -> None:

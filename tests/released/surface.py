@@ -138,7 +138,7 @@ def _call(path: str, function: Any) -> str:
     """How it is called: ``NAME(required, other=DEFAULT, *, named=…)``; a default that is no plain value is ``…``."""
     try:
         parameters = [each for each in inspect.signature(function).parameters.values() if each.name != "self"]
-    except (TypeError, ValueError):  # of a type in C
+    except TypeError, ValueError:  # of a type in C
         return f"{path}()"
     texts: list[str] = []
     for each in parameters:

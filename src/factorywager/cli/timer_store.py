@@ -177,7 +177,7 @@ def _is_saved_aws_key() -> bool:
     try:
         parser.read(os.path.expanduser(os.environ.get("AWS_SHARED_CREDENTIALS_FILE") or "~/.aws/credentials"))
         return parser.get(profile, "aws_access_key_id") == os.environ.get("AWS_ACCESS_KEY_ID")
-    except (configparser.Error, UnicodeError):
+    except configparser.Error, UnicodeError:
         return False
 
 

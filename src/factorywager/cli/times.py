@@ -97,5 +97,5 @@ def _parse_time(text: str, sign: int) -> datetime:
         if seconds := parse_duration(text):
             return datetime.now(UTC) + sign * timedelta(seconds=seconds)
         return datetime.fromisoformat(text).astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise ArgumentValueError("expected a date such as 2027-01-31, or a duration such as 12h, 90d or 6w") from None

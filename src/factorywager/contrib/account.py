@@ -193,6 +193,6 @@ def _read_token(session: Session) -> Secret:
 
     try:
         sys.stdin.fileno()
-    except (AttributeError, OSError, ValueError):  # a test's own: click.testing.CliRunner
+    except AttributeError, OSError, ValueError:  # a test's own: click.testing.CliRunner
         return require_storable(Secret(sys.stdin.readline().rstrip("\n")))
     return read_secret(session, None, "Token")

@@ -98,6 +98,6 @@ def _parse_json(raw: bytes) -> dict[str, Any] | None:
 
     try:
         root = json.loads(raw)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return root if isinstance(root, dict) else None

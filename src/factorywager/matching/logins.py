@@ -279,7 +279,7 @@ def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:
     """The booleans of a JSON document, such as ``"ssl": true``, which `find_secret_parts` omits."""
     try:
         pending = [("", json.loads(text))] if text.lstrip().startswith("{") and is_within_size_limits(text) else []
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     while pending:
         name, value = pending.pop()

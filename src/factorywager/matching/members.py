@@ -87,7 +87,7 @@ def parse_members(text: str) -> ValueMembers | None:
     body = text.rstrip()
     try:
         document = Document(body.encode(), "the value")
-    except (CorruptError, UnicodeEncodeError):
+    except CorruptError, UnicodeEncodeError:
         return None
     for read, certainty in _list_readers(document):
         with suppress(CorruptError, ArgumentValueError, UnavailableError):

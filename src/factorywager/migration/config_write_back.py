@@ -59,7 +59,7 @@ def plan_config_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEnt
             try:
                 change = values_by_key[mark.variable], bytes(stored[mark.entries[0]].bytes).decode()
                 is_written = bool([place.write(change[1]) for place in change[0].slots])
-            except (KeyError, UnicodeDecodeError, FactoryWagerError):
+            except KeyError, UnicodeDecodeError, FactoryWagerError:
                 is_written = False
             if is_written:
                 changes.append(change)

@@ -37,7 +37,7 @@ def find_earlier_entries(
         return {}
     try:
         stored = {info.name for info in (yield from operations.list(service))}
-    except (ArgumentValueError, AccessDeniedError):
+    except ArgumentValueError, AccessDeniedError:
         return {}
 
     former_names = {}

@@ -85,7 +85,7 @@ def recompute_rewrite(
         plan = build_plan_from_steps(
             file.service, file.treatment, steps, fingerprints, file.provider, declared=declared
         )
-    except (FactoryWagerError, KeyError):
+    except FactoryWagerError, KeyError:
         return None
     return next((rewrite for rewrite in plan.rewrites if fingerprints.matches(file.after, "file", rewrite.after)), None)
 

@@ -175,7 +175,7 @@ def _read_pyproject_name(text: str) -> str | None:
 
     try:
         document = tomllib.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     name = get_table(document, "project").get("name") or get_table(document, "tool", "poetry").get("name")
     return name if isinstance(name, str) else None

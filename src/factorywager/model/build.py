@@ -36,7 +36,7 @@ def find_build(package: str, run_git: RunGit) -> Build:
     except FileNotFoundError:
         sources = os.path.dirname(os.path.realpath(package))
         return inspect_checkout(os.path.dirname(sources), run_git) if os.path.basename(sources) == "src" else Build()
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return Build()
 
 

@@ -31,7 +31,7 @@ def extract_field(stored: bytes, pointer: str) -> bytes:
     try:
         # numbers as they are written: 1.10 would become 1.1, and a long account number a power of ten
         node: Any = json.loads(stored, parse_int=_Number, parse_float=_Number, parse_constant=_Number)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         node = _parse_ini(stored)
     for step in pointer.split("/")[1:]:
         node = _get_child(node, step.replace("~1", "/").replace("~0", "~"))
@@ -56,7 +56,7 @@ def _parse_ini(stored: bytes) -> Any:
     parser.optionxform = str  # type: ignore[assignment,method-assign]
     try:
         parser.read_string(stored.decode())
-    except (Error, ValueError):
+    except Error, ValueError:
         raise InvalidValueError("is not JSON or INI, so a field cannot be selected") from None
     return {name: dict(section) for name, section in parser.items()}
 

@@ -30,7 +30,7 @@ def user_home() -> str | None:
             import pwd
 
             home = pwd.getpwuid(os.getuid()).pw_dir
-        except (ImportError, KeyError):
+        except ImportError, KeyError:
             return None
     return home if home.startswith("/") else None
 

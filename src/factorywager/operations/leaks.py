@@ -516,7 +516,7 @@ def _try_decrypt(operations: BaseOperations, ref: Ref, stored: Secret) -> Flow[S
     """Return the value, or its stored form if decrypting would need a prompt."""
     try:
         return (yield from operations.unprompted().decrypt(ref, stored))
-    except (LockedError, CorruptError):
+    except LockedError, CorruptError:
         return stored
 
 

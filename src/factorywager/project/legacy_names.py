@@ -68,7 +68,7 @@ def find_names_in_use(operations: Operations, service: str, names: Mapping[str, 
     """
     try:
         infos = yield from operations.list(service)
-    except (ArgumentValueError, AccessDeniedError):
+    except ArgumentValueError, AccessDeniedError:
         return {}
     written = {info.name: info.modified.timestamp() if info.modified else 0 for info in infos}
     return {

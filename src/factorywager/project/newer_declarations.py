@@ -107,5 +107,5 @@ def _list_entries(contents: bytes) -> set[str]:
         secrets = document.get("tool", {}).get("factorywager", document).get("secrets", {})
         names = [*secrets, *(keys["name"] for keys in secrets.values() if "name" in keys)]
         return {variable_to_entry_name(name) for name in names}
-    except (ValueError, TypeError, AttributeError, RecursionError):
+    except ValueError, TypeError, AttributeError, RecursionError:
         return set()

@@ -33,7 +33,7 @@ def select_stored_verbatim(operations: Operations, service: str, variables: Coll
         return set()
     try:
         names = {info.name for info in (yield from operations.list(service))}
-    except (ArgumentValueError, AccessDeniedError):
+    except ArgumentValueError, AccessDeniedError:
         return set()
     prefers = yield from prefers_variable_names(operations, service)
     return {

@@ -92,7 +92,7 @@ def read_deletion(name_hash: str) -> str | None:
     try:
         with open(_locate_deletion(name_hash), encoding="ascii") as file:
             return file.read()
-    except (StoreError, OSError, ValueError):
+    except StoreError, OSError, ValueError:
         return None
 
 
@@ -100,7 +100,7 @@ def was_deleted(name_hash: str, since: float) -> bool:
     """Whether an entry's latest deletion is dated between a time, in seconds since the epoch, and now."""
     try:
         return since <= os.path.getmtime(_locate_deletion(name_hash)) <= time.time()
-    except (StoreError, OSError):
+    except StoreError, OSError:
         return False
 
 

@@ -18,6 +18,6 @@ def find_last_backup(store: str) -> datetime | None:
     """The time of a store's last backup on this computer; ``None`` if there is none, or if a wrong clock dated it."""
     try:
         made = datetime.fromtimestamp(os.stat(records_directory(RECORDS_DIRECTORY, store)).st_mtime, UTC)
-    except (OSError, UnavailableError):
+    except OSError, UnavailableError:
         return None
     return None if made > datetime.now(UTC) + _DAY else made

@@ -251,7 +251,7 @@ def _read_file(path: str) -> list[PushRecord]:
             )
             for row in (*document["targets"], *document.get("skipped_targets", ()))
         ]
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         raise CorruptError(
             f"the push record {path} is damaged", hint="delete it, then run `fw push HOST --force` again"
         ) from None

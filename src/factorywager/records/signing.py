@@ -126,7 +126,7 @@ def read_public_key(path: str) -> Flow[VerifyingKey]:
         key = load_pem_public_key(raw)
         if not isinstance(key, Ed25519PublicKey):
             raise ValueError
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         raise CorruptError(
             f"{describe_path(path)}: not an Ed25519 public key in PEM format", hint=_PUBLIC_KEY_HINT
         ) from None

@@ -118,5 +118,5 @@ def _unpack_variables(text: str | None) -> tuple[dict[str, str], list[str]]:
     try:
         document = json.loads(zlib.decompress(bytes.fromhex(text)))
         return dict(document["values"]), list(document["names"])
-    except (ValueError, KeyError, TypeError, zlib.error):
+    except ValueError, KeyError, TypeError, zlib.error:
         raise CorruptError(f"invalid value for {BROKER_ENV}", hint="unset it; only `fw agent run` sets it") from None

@@ -37,7 +37,7 @@ def fetch_status(address: str) -> dict[str, Any]:
                 if not response.readline().startswith(b"HTTP/1.1 200 "):
                     raise ConnectionRefusedError
                 return dict(json.loads(response.read()))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise UnavailableError(
             "the broker that this agent was started with does not respond",
             hint="ask the user to restart the agent with `fw agent run`",

@@ -152,7 +152,7 @@ def _decompress_stash(stash: bytes) -> bytes | None:
         compressed = b64decode(stash + b"=" * (-len(stash) % 4), altchars=b"-_" if {*b"-_"} & {*stash} else None)
         decompressor = decompressobj()
         text = decompressor.decompress(compressed, _MAX_STASH_BYTES)
-    except (ValueError, error):
+    except ValueError, error:
         return None
     return text if decompressor.eof else None
 

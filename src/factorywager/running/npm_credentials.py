@@ -151,7 +151,7 @@ def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | No
     try:
         argv = [find_program("npm", {"PATH": os.pathsep.join(directories)}), "config", "get", "globalconfig"]
         result = yield RunProcess(Command(argv, {**environment, **_QUIET}), Deadline(_NPM_TIMEOUT))
-    except (PlatformError, DeadlineError):
+    except PlatformError, DeadlineError:
         return None
     return os.fsdecode(result.output).strip() or None if result.status == 0 else None
 

@@ -57,7 +57,7 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
     try:
         text = read_regular_file(".env", 1 << 20)
         values = read_values(text, ".env", {}, lenient=True) if _SCHEME in text else {}
-    except (OSError, FactoryWagerError):
+    except OSError, FactoryWagerError:
         return [], []
     commented = [comment.key for comment in find_commented_references(text) if comment.key not in values]
     if commented:

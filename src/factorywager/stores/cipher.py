@@ -18,7 +18,7 @@ def import_aesgcm() -> type[AESGCM]:
         from cryptography.hazmat.bindings._rust import openssl
 
         return openssl.aead.AESGCM
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
         return AESGCM

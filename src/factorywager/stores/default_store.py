@@ -218,7 +218,7 @@ def _has_vault(settings: Settings) -> bool:
         return any(
             name.startswith("vault") and name.endswith(".db") for name in os.listdir(default_vault_directory(settings))
         )
-    except (OSError, UnavailableError):
+    except OSError, UnavailableError:
         return False
 
 
@@ -247,7 +247,7 @@ def _read_record(settings: Settings) -> str | None:
             return None
         with open(path, "rb", buffering=0) as file:
             word = file.read(100).decode("ascii", "ignore").replace("\0", "").strip()  # PowerShell writes UTF-16
-    except (OSError, UnavailableError):
+    except OSError, UnavailableError:
         return None
     if word in ("", VAULT, _FALLBACK, _BOTH, find_keyring_name()):
         return word or None

@@ -106,7 +106,7 @@ class DryRunStore:
         """Whether there is such an entry.  Reads it, which fails if the store is locked, as writing does."""
         try:
             value = yield from self._store.get(ref, terms)
-        except (ConflictError, CorruptError):
+        except ConflictError, CorruptError:
             return True  # writing would replace it, and deleting would remove it, all the same
         if value is None:
             return False

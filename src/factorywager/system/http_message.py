@@ -58,7 +58,7 @@ class Headers:
 
         try:
             return parsedate_to_datetime(self.get("Date")).timestamp()
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return time.time()
 
     def items(self) -> ItemsView[str, str]:

@@ -29,7 +29,7 @@ def call(function: str, *arguments: int | None) -> int | None:
 
         address = _ctypes.dlsym(_ctypes.dlopen(None, 0), function)  # type: ignore[arg-type, unused-ignore]  # None: the process
         return int(_ctypes.call_function(address, arguments))
-    except (ImportError, AttributeError, OSError):
+    except ImportError, AttributeError, OSError:
         return None
 
 

@@ -42,5 +42,5 @@ def read_proc_stat(pid: int) -> ProcStat:
     fields = rest.split()  # from the third field on
     try:
         return ProcStat(name, fields[0], *(int(fields[index]) for index in (1, 2, 3, 17, 19, 4)))
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         raise OSError(errno.EINVAL, f"cannot parse /proc/{pid}/stat") from None

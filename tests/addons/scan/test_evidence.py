@@ -255,7 +255,7 @@ def test_verification_fails_if_any_byte_is_changed(
     def accepts(changed: bytes) -> list[str]:
         try:
             sealed = sealing.parse_report(changed, "report")
-        except (CorruptError, UnavailableError):  # another digit makes it one of a later version
+        except CorruptError, UnavailableError:  # another digit makes it one of a later version
             return []
         by = []
         for name, check in (

@@ -58,7 +58,7 @@ class Api:
             reply = connection.getresponse()
             text = reply.read()
             return reply.status, json.loads(text) if text else {}
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0, {}
         finally:
             connection.close()

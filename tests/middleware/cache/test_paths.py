@@ -50,7 +50,7 @@ class Reader:
             began = time.monotonic()
             try:
                 found = yield facade.get_many(SERVICE, names)
-            except (InteractionNotAllowedError, LockedError):
+            except InteractionNotAllowedError, LockedError:
                 return
             ended = time.monotonic()
             outcomes = {**found, **{name: type(error).__name__ for name, error in found.unreadable.items()}}

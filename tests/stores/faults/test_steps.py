@@ -64,7 +64,7 @@ def _walk(fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: 
         secrets.operations.timeout = AMPLE
         try:
             _goes_on(fake, wanted, secrets)
-        except (DeadlineError, AssertionError):
+        except DeadlineError, AssertionError:
             if fault not in SILENT:
                 raise
             # On a busy machine half of a reply can arrive after its caller gave up: the next call waits for the rest.

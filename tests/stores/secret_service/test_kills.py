@@ -172,7 +172,7 @@ def _in_one_life(daemon: Daemon, act: Callable[[], None]) -> None:
     for _ in range(20):
         try:
             act()
-        except (StoreError, CallError, AssertionError):
+        except StoreError, CallError, AssertionError:
             if daemon.alive:
                 raise
         if daemon.alive:

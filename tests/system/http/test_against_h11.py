@@ -83,7 +83,7 @@ def read_with_client(data: bytes, size: int = 4096) -> Response | None:
     try:
         head = ResponseHead(incoming)
         body = head.body(incoming, 1 << 20)
-    except (NotHttpError, EndedEarlyError, TooLargeError):
+    except NotHttpError, EndedEarlyError, TooLargeError:
         return None
     return head.status, drop_framing(dict(head.headers.items())), bytes(body)
 

@@ -121,7 +121,7 @@ def write_losses(name: str, lost: Collection[str]) -> None:
     """Record `Index.lost`. If that fails, the index is removed, because it would hide the loss."""
     try:
         _write_hashes(name, _LOSSES, lost)
-    except (StoreError, OSError):
+    except StoreError, OSError:
         remove_index(name)
 
 
@@ -143,7 +143,7 @@ def read_index(name: str, store: Index) -> Index | None:
         index = _read_details(name, hashes) or _add_details(name, hashes, store)
         with suppress(FileNotFoundError):
             index = index._replace(lost=_read_hashes(name, _LOSSES))
-    except (StoreError, OSError, ValueError, KeyError, TypeError, AttributeError):
+    except StoreError, OSError, ValueError, KeyError, TypeError, AttributeError:
         return None
     return index
 

@@ -147,7 +147,7 @@ def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]
                         bool(record.get("personal")),
                         str(record.get("overrides", "")),
                     )
-        except (ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError):
+        except ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError:
             raise CorruptError("not a FactoryWager backup" if not number else "the file is damaged") from None
 
     if not is_complete:

@@ -112,7 +112,7 @@ def find_spared(store: str) -> str | None:
     try:
         with open(records_directory(RECORDS_DIRECTORY, f"{store}.spared"), "rb") as file:
             path = os.fsdecode(file.read())
-    except (OSError, UnavailableError):
+    except OSError, UnavailableError:
         return None
     return path if os.path.isfile(path) else None
 

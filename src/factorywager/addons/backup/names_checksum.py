@@ -38,7 +38,7 @@ def has_all_names(store: Index, path: str, backup_id: str) -> bool:
     """Whether the checksum of the backup at ``path`` proves that the store still has each of its names."""
     try:
         count, checksum = map(int, read_regular_file(_locate(path), _MAX_SIZE).split())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     if count > len(store.entries):
         return False

@@ -41,7 +41,7 @@ def find_next_name(name: str) -> str | None:
     origin, date = _split_name(name)
     try:
         moment = datetime.strptime(date, f"{_DATE_FORMAT}-%f").replace(tzinfo=UTC) + timedelta(milliseconds=1)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return f"{origin}-{format_date(moment)}.age"
 

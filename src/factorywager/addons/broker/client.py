@@ -49,7 +49,7 @@ def main() -> None:
         while remaining > 0 and (chunk := answer.read1(remaining)):
             _write(chunk)
             remaining -= len(chunk)
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         sys.exit(1)
     sys.exit(1 if remaining > 0 and answer.length else 0)  # the connection was closed before Content-Length was reached
 

@@ -108,7 +108,7 @@ class ProjectCredentials(HostPolicy):
         """Keep why a step failed until it succeeds. The error's own text could quote a file or a value."""
         try:
             yield
-        except (FactoryWagerError, OSError):
+        except FactoryWagerError, OSError:
             self._failures[step] = "the manifest or its `fw allow` record cannot be read"
         except Exception as error:  # noqa: BLE001 - after an upgrade, late imports mix two versions and fail in any way
             self._failures[step] = f"{type(error).__name__}, perhaps after an upgrade"
@@ -138,7 +138,7 @@ class ProjectCredentials(HostPolicy):
         self._read_at = time.monotonic()
         try:
             values = self._reader.read_values([credential.name for credential in self._cached])
-        except (FactoryWagerError, OSError):  # a locked or unreachable store leaves the values as they were
+        except FactoryWagerError, OSError:  # a locked or unreachable store leaves the values as they were
             return
         with self._lock:
             self._cached = [old._replace(value=values.get(old.name, old.value)) for old in self._cached]

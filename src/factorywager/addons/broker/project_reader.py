@@ -77,7 +77,7 @@ class ProjectReader:
         allowed_at, digests = Trust().read_history(self._project)
         try:
             project = load_project(self._directory, self._profiles, os.environ, __version__)
-        except (FactoryWagerError, OSError):
+        except FactoryWagerError, OSError:
             if allowed_at == self._checked_at:  # an unfinished edit or another branch, which nobody has allowed
                 return False
             raise

@@ -64,5 +64,5 @@ def _check_stored(reader: ProjectReader, skipped: Mapping[str, bool]) -> dict[st
     ]
     try:
         return {name: value is not None for name, value in reader.read_values(names).items()}
-    except (FactoryWagerError, OSError):
+    except FactoryWagerError, OSError:
         return {}

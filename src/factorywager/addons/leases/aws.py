@@ -271,7 +271,7 @@ def _get_session_name(environment: Mapping[str, str]) -> str:
 
     try:
         user = getuser()
-    except (KeyError, OSError):  # in a container, for example
+    except KeyError, OSError:  # in a container, for example
         user = "factorywager"
     return _NOT_IN_NAMES.sub("-", f"{user}@{gethostname()}")[:_MAX_SESSION_NAME]
 
@@ -284,7 +284,7 @@ def _seconds_until(moment: str) -> float:
     """
     try:
         return (datetime.fromisoformat(moment) - datetime.now(UTC)).total_seconds()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise CorruptError(
             "the response from AWS has no valid expiration time", hint="check AWS_ENDPOINT_URL_STS"
         ) from None

@@ -83,7 +83,7 @@ class CommandLeaseIssuer:
         """Return the JSON document that the program printed."""
         try:
             output = loads(finished.output or b"{}")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             output = None
         if not isinstance(output, dict):
             raise CorruptError(f"`{self._argv[0]} {verb}` did not print a JSON object", hint=_PROTOCOL_HINT)

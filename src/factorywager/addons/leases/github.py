@@ -141,7 +141,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
 
         try:
             token, until = answer.body["token"], datetime.fromisoformat(answer.body["expires_at"]).timestamp()
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             raise self._unexpected_response_error() from None
         kept = Secret(dumps({"token": token, "at": int(time.time())}))
         return LeaseGrant({"token": Secret(token)}, kept, until - answer.headers.server_time)
@@ -321,7 +321,7 @@ def load_private_key(saved: Secret) -> RSAPrivateKey:
         match = _KEY.search(bytes(view).decode("utf-8", "replace"))
     try:
         key = None if match is None else load_der_private_key(b64decode(_BREAKS.sub("", match[1]), validate=True), None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         key = None
     if not isinstance(key, RSAPrivateKey):
         command = redirect_input("fw set github-app", "NAME.private-key.pem")

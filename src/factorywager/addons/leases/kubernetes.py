@@ -91,7 +91,7 @@ class KubernetesLeaseIssuer(ExpiringLeaseIssuer):
         try:
             # the time that the cluster has granted; the end is by its clock, which may differ from this one
             token, seconds = answer["status"]["token"], float(answer["spec"]["expirationSeconds"])
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             raise CorruptError(
                 "the response from the cluster does not contain a token",
                 hint="check the cluster's version with `kubectl version`",

@@ -89,7 +89,7 @@ class HostClient:
             start = re.search(rb"^(?:[\[{]|null)", output, re.MULTILINE)  # wrangler may print a notice first
             document, _ = json.JSONDecoder().raw_decode(output[start.start() if start else 0 :].decode())
             return parse(document)
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             raise PlatformError(
                 f"fw cannot read what {self._name} printed when asked to {action}", hint=f"upgrade {self._name} and fw"
             ) from None

@@ -57,7 +57,7 @@ def _load_ssh_key(value: bytes) -> _PrivateKey:
     for load in (serialization.load_ssh_private_key, serialization.load_pem_private_key):
         try:
             key = load(value, None)
-        except (ValueError, TypeError, UnsupportedAlgorithm):  # TypeError: it has a passphrase
+        except ValueError, TypeError, UnsupportedAlgorithm:  # TypeError: it has a passphrase
             continue
         if isinstance(key, _PrivateKey):
             return key
@@ -121,7 +121,7 @@ def thumbprint(jwk: dict[str, str]) -> str:
 def _load_signing_key(pem: bytes) -> _PrivateKey:
     try:
         key = serialization.load_pem_private_key(pem, None)
-    except (ValueError, TypeError):  # TypeError: it has a passphrase
+    except ValueError, TypeError:  # TypeError: it has a passphrase
         key = None
     if isinstance(key, rsa.RSAPrivateKey | ed25519.Ed25519PrivateKey):
         return key

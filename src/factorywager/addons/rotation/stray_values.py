@@ -144,7 +144,7 @@ class StrayValues:
         infos = []
         try:
             infos += yield from own.list(None)
-        except (CanceledError, UnavailableError):
+        except CanceledError, UnavailableError:
             raise
         except FactoryWagerError:  # not every store lists its services
             for service in services:

@@ -61,7 +61,7 @@ def resolve_path(path: str) -> ResolvedPath:
         elif name not in ("", "."):
             try:
                 target = links[f"{real}/{name}"] = os.readlink(f"{real}/{name}")
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 real = f"{real}/{name}"
                 continue
             if (followed := followed + 1) > _MAX_SYMLINKS:

@@ -33,7 +33,7 @@ def redact_settings(name: str, text: str) -> str:
 
             return write_document(_redact_value("", tomllib.loads(text)))
         return _redact_maven(text) if name.endswith(".xml") else _redact_lines(text)
-    except (ValueError, SyntaxError):
+    except ValueError, SyntaxError:
         return ""
 
 

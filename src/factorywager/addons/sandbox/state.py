@@ -44,7 +44,7 @@ def read_record(directory: str) -> dict[str, Any]:
     try:
         record: dict[str, Any] = json.loads(read_file(path) or b"{}")
         FORMAT.check_version(record.get("format"))
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         raise CorruptError(f"{path} is damaged", hint="remove it; the sandbox's files are kept") from None
     return record
 

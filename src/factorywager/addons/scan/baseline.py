@@ -106,7 +106,7 @@ def read(path: str) -> Flow[Baseline]:
         if key_id is not None and not isinstance(key_id, str):
             raise TypeError
         return Baseline(path, frozenset(str(finding["id"]) for finding in document["found"]), key_id)
-    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
+    except ValueError, TypeError, KeyError, AttributeError, RecursionError:
         raise CorruptError(f"{describe_path(path)}: not a valid baseline file", hint=_HINT) from None
 
 

@@ -59,7 +59,7 @@ def search_processes(scanner: Scanner, findings: Findings, proc: Path = _PROC) -
                     if part == "environ":
                         findings.searched["process"] += 1
                     yield from scanner.stream(FileLocator(ScanTarget("process", path)), file.readinto)
-            except (FileNotFoundError, ProcessLookupError):
+            except FileNotFoundError, ProcessLookupError:
                 continue  # it has ended
             except OSError:
                 findings.skip(path, "not readable by this user")

@@ -245,7 +245,7 @@ def parse_report(raw: bytes, name: str) -> SealedReport:
             raise ValueError
         title = f"{verdict(report)} - {report['made']}"
         signatures = (_extract_signature(report),) if report["format"] >= _FIRST_SIGNED_FORMAT else ()
-    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
+    except ValueError, TypeError, KeyError, AttributeError, RecursionError:
         raise CorruptError(
             f"{name}: not a sealed or signed `fw audit prove` report",
             hint="create one with `fw audit prove --json` or `--html`; "

@@ -192,7 +192,7 @@ class DecompressingReader(io.RawIOBase):
 
             try:
                 out = self._made.decompress(data, max_length=len(into))
-            except (OSError, zlib.error, lzma.LZMAError):
+            except OSError, zlib.error, lzma.LZMAError:
                 if self._is_first:
                     raise
                 return 0  # something else follows the end; it is searched as it is

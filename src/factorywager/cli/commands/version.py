@@ -55,6 +55,6 @@ def _run_git(arguments: list[str], environment: dict[str, str]) -> bytes:
         finished = RunProcess(
             Command([find_program("git", environment), *arguments], environment), Deadline(_GIT_TIMEOUT)
         ).perform()
-    except (PlatformError, DeadlineError):
+    except PlatformError, DeadlineError:
         return b""
     return finished.output if finished.status == 0 else b""

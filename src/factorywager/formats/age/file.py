@@ -93,7 +93,7 @@ def parse_header(data: bytes) -> tuple[list[Stanza], int]:
             stanzas.append(Stanza(tuple(arguments), decode_base64(body + part)))
         if not stanzas:
             raise ValueError("recipients")
-    except (ValueError, StopIteration):
+    except ValueError, StopIteration:
         raise CorruptError("not an age-encrypted file") from None
 
     for kind, *others in (stanza.arguments for stanza in stanzas):

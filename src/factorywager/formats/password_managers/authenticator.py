@@ -141,7 +141,7 @@ def _read_urls(document: Document) -> list[_Account]:
                 transfers[match["url"]] = read_transfer(match["url"])
             else:
                 accounts += map(_read_url, _BETWEEN_URLS.split(match["url"]))
-        except (ValueError, CorruptError):
+        except ValueError, CorruptError:
             document.reject_line(number, "invalid or incomplete URL", "export the accounts or scan the QR code again")
 
     seen = Counter(batch for batch, _ in {(transfer.batch, transfer.part) for transfer in transfers.values()})
@@ -246,7 +246,7 @@ def _read_raivo(item: Any) -> _Account:
 def _read_freeotp(item: Any) -> _Account:
     try:
         secret = b"".join(int(byte).to_bytes(1, signed=int(byte) < 0) for byte in get_list(item, "secret"))  # Java's
-    except (ValueError, TypeError, OverflowError):
+    except ValueError, TypeError, OverflowError:
         secret = b""
     issuer = get_str(item, "issuerExt") or get_str(item, "issuerInt")
     settings = item | {"type": "steam"} if issuer == "Steam" and get_str(item, "type") == "TOTP" else item

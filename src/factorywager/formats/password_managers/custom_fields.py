@@ -34,7 +34,7 @@ def parse_nordpass_fields(text: str) -> list[CustomField]:
     """The fields of ``[{"type": "hidden", "label": "Code", "value": "…"}]``; none if the text has anything else."""
     try:
         members = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return []
     places = list(_NORDPASS_VALUE.finditer(text))
     if not isinstance(members, list) or len(members) != len(places) or not all(map(_is_nordpass_field, members)):

@@ -115,7 +115,7 @@ def unlock(
         raise AuthenticationError(
             f"{file}: wrong password", hint="check the password; databases that also need a key file are not supported"
         ) from None
-    except (CorruptError, TooLongError):
+    except CorruptError, TooLongError:
         raise
     except MemoryError:
         raise TooLongError(f"{file}: opening this KeePass database requires too much memory") from None

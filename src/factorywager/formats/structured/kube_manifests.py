@@ -43,7 +43,7 @@ def decode_base64_text(written: str) -> str | None:
     """The text that base64 stands for, as Go's decoder has it, which skips line breaks; ``None`` if it is none."""
     try:
         return base64.b64decode(written.translate(_LINE_BREAKS), validate=True).decode()
-    except (binascii.Error, ValueError):  # UnicodeDecodeError is a ValueError
+    except binascii.Error, ValueError:  # UnicodeDecodeError is a ValueError
         return None
 
 

@@ -186,7 +186,7 @@ def _unquote(text: str) -> str | None:
         text = text[1:-1]
     try:
         value = json.loads(text, parse_constant=_reject_constant)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return value if isinstance(value, str) else None
 

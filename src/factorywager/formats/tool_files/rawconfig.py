@@ -156,7 +156,7 @@ def _format_value(text: str, indent: str) -> str:
     try:
         parser.read_string(f"[s]\n{indent}o = {written}\n{indent}p = 1\n".replace("\r\n", "\n").replace("\r", "\n"))
         same = dict(parser.items("s")) == {"o": text, "p": "1"}
-    except (configparser.Error, AttributeError):
+    except configparser.Error, AttributeError:
         same = False
     if not same:
         raise make_unwritable_error("an INI file", "with blank lines, comment lines, or spaces around a line")

@@ -80,7 +80,7 @@ class AuditMiddleware:
         try:
             directory = f"{default_vault_directory()}{os.sep}audit"
             os.stat(f"{directory}{os.sep}state")
-        except (OSError, UnavailableError):
+        except OSError, UnavailableError:
             self._recorder = None
             return
         from .recorder import AuditRecorder, get_active_log

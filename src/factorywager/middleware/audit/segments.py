@@ -95,7 +95,7 @@ def _decompress_segment(raw: bytes) -> bytes:
 
     try:
         return gzip.decompress(raw)
-    except (OSError, EOFError, zlib.error):
+    except OSError, EOFError, zlib.error:
         return b""
 
 

@@ -189,7 +189,7 @@ def _list_refs(event: AuditEvent) -> tuple[Ref, ...]:
     """An event's entries, sorted; none if its unencrypted names were changed into something else."""
     try:
         refs = event.refs
-    except (AttributeError, TypeError, ValueError):
+    except AttributeError, TypeError, ValueError:
         return ()
     return tuple(sorted(refs)) if all(type(service) is type(name) is str for service, name in refs) else ()
 

@@ -113,7 +113,7 @@ class SummaryFiles:
             block = memoryview(bytearray(min(os.lstat(path).st_size, _MAX_FILE_SIZE)))
             read_private(path, block, FILE_ERRORS)
             return _decode_summary(self._cipher.decrypt(block[:_NONCE_BYTES], block[_NONCE_BYTES:], None))
-        except (OSError, FactoryWagerError, InvalidTag, ValueError):
+        except OSError, FactoryWagerError, InvalidTag, ValueError:
             return None
 
     def save(self, segment: Segment, summary: SegmentSummary) -> None:

@@ -63,7 +63,7 @@ def _split_json(value: bytes) -> dict[str, bytes]:
 
     try:
         document: Any = json.loads(value, parse_int=str, parse_float=str)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     leaves: dict[str, bytes] = {}
     pending = [("", document)] if isinstance(document, (dict, list)) else []

@@ -64,7 +64,7 @@ class Envelope(NamedTuple):
         try:
             file = b64decode(text, validate=True)
             (key_id,) = (stanza.arguments[-1] for stanza in parse_header(file)[0] if stanza.arguments[0] == _KEY_STANZA)
-        except (ValueError, CorruptError):
+        except ValueError, CorruptError:
             raise _make_damaged_error() from None
         return cls(key_id, file)
 
@@ -77,7 +77,7 @@ class Envelope(NamedTuple):
         try:
             owner, _, value = decrypt(self.file, [key]).partition(b"\n")
             is_own = json.loads(owner) == [*ref]
-        except (ValueError, AuthenticationError, CorruptError):
+        except ValueError, AuthenticationError, CorruptError:
             raise _make_damaged_error() from None
         if not is_own:
             raise CorruptError(

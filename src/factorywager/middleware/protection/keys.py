@@ -150,7 +150,7 @@ class KeyRecord(NamedTuple):
             public = PublicKey(decode_age_key("age", document["public"]))
             pinentry = document["pinentry"] and os.fspath(document["pinentry"])
             record = cls(public, int(document["created"]), options, retired, pinentry)
-        except (ValueError, TypeError, KeyError, AttributeError, OverflowError, CorruptError):
+        except ValueError, TypeError, KeyError, AttributeError, OverflowError, CorruptError:
             raise _make_damaged_error() from None
 
         if record.ref.name != name or not options:

@@ -139,7 +139,7 @@ def _plan_change(path: str, entries: Sequence[TurboEntry], top: str) -> Manifest
             text = append_value(text, entry.keys, entry.text)
         change = ManifestChange(real_path, before, text.encode())
         change.write(dry_run=True)
-    except (OSError, ValueError, LookupError, FactoryWagerError):
+    except OSError, ValueError, LookupError, FactoryWagerError:
         raise refusal from None
     return change
 

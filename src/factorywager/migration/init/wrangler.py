@@ -31,7 +31,7 @@ def read_wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     text = decode_file_text(raw)
     try:
         secrets = parse_config(text, file).get("secrets")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise CorruptError(
             f"cannot parse {file}", hint="fix the file, or choose which files to read (sources=)"
         ) from None

@@ -118,7 +118,7 @@ def plan_mcp_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEntry,
             values[place] = bytes(stored[place].bytes).decode()
         except KeyError:
             problems[mark.variable] = "not found in the store"
-        except (UnicodeDecodeError, FactoryWagerError):
+        except UnicodeDecodeError, FactoryWagerError:
             problems[mark.variable] = "the value is not text"
 
     texts = {

@@ -53,5 +53,5 @@ def list_entered_names(environment: Mapping[str, str]) -> list[str]:
     try:
         _, values = json.loads(environment[name_app_variable(environment[ENTERED_APP_VARIABLE])])
         return [name for name, value in values.items() if name in environment and environment[name] == value]
-    except (LookupError, ValueError, TypeError, AttributeError):  # a script has filtered or changed the variables
+    except LookupError, ValueError, TypeError, AttributeError:  # a script has filtered or changed the variables
         return []

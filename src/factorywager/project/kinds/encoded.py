@@ -31,7 +31,7 @@ def _parse_json(text: str, options: Mapping[str, Any]) -> Any:
 
     try:
         value = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise InvalidValueError("must be valid JSON") from None
     for key in options.get("require", ()):
         if not isinstance(value, dict) or key not in value:
@@ -67,7 +67,7 @@ def _parse_jwt(text: str, options: Mapping[str, Any]) -> str:
         raise InvalidValueError("must be a JWT (three base64url parts separated by dots)")
     try:
         header, claims = (json.loads(_decode_base64(part, "-_", "")) for part in parts.groups()[:2])
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise InvalidValueError("must be a JWT, but its header or claims are not valid JSON") from None
     if not isinstance(header, dict) or not isinstance(claims, dict):
         raise InvalidValueError("must be a JWT, but its header or claims are not a JSON object")
@@ -153,7 +153,7 @@ def _decode_base64(text: str, alphabet: str, message: str) -> bytes:
     compact = re.sub(r"\s", "", text).rstrip("=")
     try:
         return b64decode(compact + "=" * (-len(compact) % 4), altchars=alphabet.encode(), validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         raise InvalidValueError(message) from None
 
 

@@ -84,7 +84,7 @@ def _parse_regex(text: str, options: Mapping[str, Any]) -> re.Pattern[str]:
     warnings.filterwarnings("ignore", module=re.escape(__name__))
     try:
         return re.compile(text)
-    except (re.error, RecursionError, OverflowError):
+    except re.error, RecursionError, OverflowError:
         raise InvalidValueError("must be a valid Python regular expression") from None
 
 

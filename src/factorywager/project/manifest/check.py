@@ -164,7 +164,7 @@ def _check_date(value: object) -> str | None:
 
     try:
         date.fromisoformat(value)  # type: ignore[arg-type]
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return "must be a date such as 2027-01-31"
     return None
 
@@ -174,7 +174,7 @@ def _check_pattern(value: object) -> str | None:
         return "must be a string"
     try:
         re.compile(value)
-    except (re.error, RecursionError, OverflowError):
+    except re.error, RecursionError, OverflowError:
         return "must be a valid Python regular expression"
     return None
 

@@ -104,5 +104,5 @@ def _decode(stored: bytes, encoding: str) -> bytes:
         compact = compact.rstrip(b"=")
         compact += b"=" * (-len(compact) % 4)
         return b64decode(compact, altchars=b"-_" if encoding == "base64url" else b"+/", validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         raise InvalidValueError(f"must be valid {encoding} (set by `encoding` in the manifest)") from None

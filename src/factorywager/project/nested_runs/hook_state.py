@@ -105,7 +105,7 @@ class HookState(NamedTuple):
             document: Any = json.loads(urlsafe_b64decode(text.encode()).decode())
             hashes = {str(k): str(v) for k, v in document["hashes"].items()}
             return cls(str(document["root"]), str(document["digest"]), hashes, document.get("sealed"))
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             return cls()
 
     def serialize(self) -> str:
@@ -129,7 +129,7 @@ class HookState(NamedTuple):
                 .decrypt(raw[:_NONCE_BYTES], raw[_NONCE_BYTES:], None)
                 .decode("utf-8", "surrogatepass")
             )
-        except (ValueError, InvalidTag):
+        except ValueError, InvalidTag:
             return {}
         return values
 

@@ -127,7 +127,7 @@ def read_record_file(path: str) -> dict[str, Any] | None:
         FORMAT.check_version(record["format"])
         stamps = [*record["checkouts"].values(), *record["shared"].values()]
         texts = [record["service"], *record["commits"], *record["remotes"], *(stamp[0] for stamp in stamps)]
-    except (ValueError, LookupError, TypeError, AttributeError, CorruptError):
+    except ValueError, LookupError, TypeError, AttributeError, CorruptError:
         return None
     return record if record["checkouts"] and all(isinstance(text, str) for text in texts) else None
 

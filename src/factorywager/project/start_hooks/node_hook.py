@@ -45,7 +45,7 @@ def _read_setting(name: str) -> str:
     line = re.search(r"^const SETTINGS = (.*);$", read_node_hook(), re.MULTILINE)
     try:
         return str(json.loads(line[1])[name]) if line else ""
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return ""
 
 

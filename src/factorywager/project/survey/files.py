@@ -177,7 +177,7 @@ class Survey:
             return b""
         try:
             raw = read_regular_file(path, limit)
-        except (OSError, ValueError):  # a path from a Compose file may hold a NUL
+        except OSError, ValueError:  # a path from a Compose file may hold a NUL
             return b""
         self._bytes_left -= len(raw)
         return convert_to_utf8(raw)
@@ -300,7 +300,7 @@ def _extract_code(notebook: bytes) -> bytes:
         return b""
     try:
         cells = ["".join(cell["source"]) for cell in json.loads(notebook)["cells"] if cell["cell_type"] == "code"]
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         return b""
     return "\n".join(cells).encode(errors="replace")[:MAX_FILE_BYTES]
 

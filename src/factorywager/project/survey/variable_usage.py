@@ -120,7 +120,7 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
     name = os.path.basename(path)
     try:
         raw = read_regular_file(path, _MAX_BYTES + 1)
-    except (OSError, ValueError):  # a path from a Compose file may hold a NUL
+    except OSError, ValueError:  # a path from a Compose file may hold a NUL
         return
 
     # A guess would fail `fw check --code` for the variables of CI files and other tools.

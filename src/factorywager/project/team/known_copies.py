@@ -119,7 +119,7 @@ def _read_record(path: str) -> _Record | None:
         with open(path, "rb", buffering=0) as file:
             own_time, team_time, *team_line = file.read().decode().split()
         return _Record(float(own_time), float(team_time), "".join(team_line))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

@@ -31,7 +31,7 @@ class JsonFields:
             return None
         try:
             fields = json.loads(value.reveal())
-        except (CorruptError, ValueError, RecursionError):  # an ordinary value
+        except CorruptError, ValueError, RecursionError:  # an ordinary value
             return None
         finally:
             value.wipe()

@@ -221,7 +221,7 @@ def _parse_session(text: str | bytes) -> _Credentials | None:
         fields = {field: credentials[field] for field in _KEYS}
         # The AWS CLI v1 writes `…:00UTC`.
         expiry = datetime.fromisoformat(credentials["Expiration"].replace("UTC", "Z"))
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         return None
     if expiry.tzinfo is None or not all(isinstance(value, str) and value for value in fields.values()):
         return None

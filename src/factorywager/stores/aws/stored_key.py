@@ -93,6 +93,6 @@ def _parse_json_pairs(text: str) -> list[tuple[str, Any]]:
     pairs: list[tuple[str, Any]] = []
     try:
         json.loads(text, object_pairs_hook=pairs.extend)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return []
     return pairs

@@ -190,7 +190,7 @@ def _advapi() -> Any:
             getattr(advapi, name).restype = ctypes.c_int32
         advapi.CredFree.argtypes = (ctypes.c_void_p,)
         advapi.CredFree.restype = None
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         raise translate(127) from None
     return advapi
 

@@ -72,7 +72,7 @@ class ForwardedStore:
                 "the machine that forwards the secrets uses another version of the forwarding protocol",
                 hint="install the same version of FactoryWager on both sides",
             ) from None
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             raise CorruptError(f"invalid response from the socket in {SOCKET.variable}", hint=_RECONNECT_HINT) from None
 
     def _exchange(self, request: bytes, deadline: Deadline) -> bytes:
@@ -89,7 +89,7 @@ class ForwardedStore:
             raise AccessDeniedError(
                 f"no permission to use {self._path}", hint="run this command as the user who owns that socket"
             ) from None
-        except (FileNotFoundError, ConnectionError):
+        except FileNotFoundError, ConnectionError:
             line = b""
         except OSError as error:
             raise UnavailableError.for_now(

@@ -156,7 +156,7 @@ def _read_pod_token() -> str:
     try:
         with open(_POD_TOKEN_PATH, encoding="ascii") as file:
             return file.read(MAX_TOKEN_SIZE).strip()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise AuthenticationError(
             "no Kubernetes service account token found",
             hint="mount one in the pod (automountServiceAccountToken), or choose another BAO_AUTH_METHOD",
@@ -222,7 +222,7 @@ def _read_headers(environment: Mapping[str, str]) -> dict[str, str]:
     variable = _format_variable_name("HEADERS", environment)
     try:
         headers = json.loads(read_bao_variable("HEADERS", environment) or "{}")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         headers = None
     if not isinstance(headers, dict) or not all(
         re.fullmatch(_HEADER_NAME, name) and isinstance(value, str) and value.replace("\t", " ").isprintable()

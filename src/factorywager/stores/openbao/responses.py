@@ -121,7 +121,7 @@ def parse_response(status: int, body: bytes | bytearray) -> OpenBaoResponse:
     """The response with that status and body; a body that is no JSON object (a proxy's page) counts as none."""
     try:
         document = json.loads(body) if body else {}
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         document = None
     if not isinstance(document, dict):
         return OpenBaoResponse(502 if 200 <= status < 300 else status, {})
@@ -220,6 +220,6 @@ def make_future_index(index: str) -> str:
         decoded = json.loads(base64.b64decode(index, validate=True))
         if not isinstance(decoded["cluster"], str) or not decoded["value"].isdecimal():
             return index
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except AttributeError, KeyError, TypeError, ValueError:
         return index
     return base64.b64encode(json.dumps({**decoded, "value": _UNREACHABLE_INDEX}).encode()).decode()

@@ -72,7 +72,7 @@ def _read_helper_setting(path: str, deadline: Deadline) -> str:
             settings = {"token_helper": json.loads(setting[1] or '""', strict=False)}
         else:
             settings = None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         settings = None
 
     helper = settings.pop("token_helper", "") if settings is not None else None

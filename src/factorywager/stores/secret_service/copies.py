@@ -24,7 +24,7 @@ def find_current_items(conversation: Conversation, ref: Ref, matches: SearchResu
     chosen = yield from choose_items(conversation, matches)
     try:
         yield from conversation.unlock([path for path in chosen if path in matches.locked])
-    except (InteractionNotAllowedError, LockedError):  # a read gives no value, but the default collection may take one
+    except InteractionNotAllowedError, LockedError:  # a read gives no value, but the default collection may take one
         return []
     if len(matches.all) == 1:
         return chosen

@@ -149,7 +149,7 @@ def read_by_cached_path(connection: KeyringConnection, ref: Ref, deadline: Deadl
             paths.identify(unidentified, _parse_refs(identities), since)
             try:
                 encrypted = api.parse_secret(check_reply(reply))
-            except (LockedError, VanishedError):
+            except LockedError, VanishedError:
                 encrypted = None
         else:
             encrypted = yield ReadItem(connection.reads, path, deadline)
@@ -261,7 +261,7 @@ def fetch_ciphertexts(
     for reply in (yield from connection.request_all(calls, deadline)):
         try:
             encrypted |= api.parse_secrets(check_reply(reply))
-        except (LockedError, VanishedError, PlatformError):
+        except LockedError, VanishedError, PlatformError:
             continue
     return encrypted
 
@@ -355,5 +355,5 @@ def convert_timestamp(seconds: int) -> datetime | None:
 
     try:
         return datetime.fromtimestamp(seconds, UTC)
-    except (ValueError, OverflowError, OSError):  # out of range
+    except ValueError, OverflowError, OSError:  # out of range
         return None

@@ -124,7 +124,7 @@ def _query_wallet(
     for path, reply in zip(paths, replies, strict=True):
         try:
             result = dbus.body(check_reply(reply), types)[0]
-        except (VanishedError, AccessDeniedError):  # the latter: a sandbox lets only the Secret Service's calls pass
+        except VanishedError, AccessDeniedError:  # the latter: a sandbox lets only the Secret Service's calls pass
             continue
         _ANSWERING_PATHS[connection] = path
         return path, result

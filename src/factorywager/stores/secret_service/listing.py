@@ -85,7 +85,7 @@ def list_modified(conversation: Conversation, service: str) -> Flow[list[Info]]:
     replies = yield from connection.request_all([api.item_modified(path) for path in refs], conversation.deadline)
     try:
         times: list[int] = [api.parse_property(check_reply(reply), "t") for reply in replies]
-    except (VanishedError, PlatformError):
+    except VanishedError, PlatformError:
         return (yield from _describe_entries(conversation, paths))
     if not connection.paths.is_unchanged(since):
         return (yield from _describe_entries(conversation, paths))

@@ -64,7 +64,7 @@ def _writes_escapes(conversation: Conversation, collection: str, path: str) -> F
     try:
         with open(path, "rb") as file, mmap(file.fileno(), 0, access=ACCESS_READ) as text:
             return text.find(b"\nsecret=\\\n") < 0
-    except (OSError, ValueError):  # it is being replaced
+    except OSError, ValueError:  # it is being replaced
         return False
     finally:
         conversation.connection.bus.send_without_reply(api.delete_item(item))

@@ -159,7 +159,7 @@ class ReadBatcher:
                 encrypted |= (
                     api.parse_secrets(checked) if len(batch) > 1 else dict.fromkeys(batch, api.parse_secret(checked))
                 )
-            except (LockedError, VanishedError):
+            except LockedError, VanishedError:
                 continue
             except (StaleSessionError, StoreError) as error:
                 failure = error

@@ -91,7 +91,7 @@ class SecretServiceStore:
                     yield from delete_item(conversation, path)
                 except VanishedError:
                     continue
-                except (StaleSessionError, UnavailableError):
+                except StaleSessionError, UnavailableError:
                     # The daemon or the connection ended during the call.  If the next search finds no such item, this
                     # call deleted it.
                     removed = True

@@ -170,7 +170,7 @@ class SeenFiles:
             document = json.loads(raw)
             FORMAT.check_version(document["format"], STORE)
             return {**document["paths"]}
-        except (ValueError, TypeError, LookupError, RecursionError, CorruptError):
+        except ValueError, TypeError, LookupError, RecursionError, CorruptError:
             raise make_record_error() from None
 
     def _locate_file(self, name: str) -> str:

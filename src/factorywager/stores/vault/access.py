@@ -160,7 +160,7 @@ class VaultAccess:
                     master: LockedBuffer = yield from self.keys.unwrap_master_key(
                         current.header, terms, is_rekeying=is_rekeying
                     )
-                except (NotFoundError, AuthenticationError):
+                except NotFoundError, AuthenticationError:
                     # a rekey at this moment removes the key that the header named
                     if (yield Work(self.home.header_identity, terms.deadline)) == current.identity:
                         raise

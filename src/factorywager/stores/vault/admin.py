@@ -170,7 +170,7 @@ class VaultAdmin:
     def _can_open(self, header: VaultHeader, terms: Terms, *, ignores_settings: bool) -> Flow[bool]:
         try:
             master = yield from self._access.keys.unwrap_master_key(header, terms, is_rekeying=ignores_settings)
-        except (AuthenticationError, CorruptError, NotFoundError):
+        except AuthenticationError, CorruptError, NotFoundError:
             return False
         master.wipe()
         return True

@@ -232,7 +232,7 @@ class VaultEngine:
                 fork_guard.leave()
             elif self._owns_connection:
                 _unclosed.append(self._connection)
-        except (AttributeError, TypeError):  # the interpreter ends, and has cleared the modules
+        except AttributeError, TypeError:  # the interpreter ends, and has cleared the modules
             return
 
     def _rollback(self) -> None:

@@ -195,7 +195,7 @@ def _repair_generation(
 
     try:
         saved: RepairResult = yield Work(work, terms.deadline)
-    except (StoreError, ReopenNeeded):
+    except StoreError, ReopenNeeded:
         if failed:  # see `rekey`
             yield from access.keys.remove(header, terms)  # an external key file is still in use
         raise

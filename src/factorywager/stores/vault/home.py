@@ -262,7 +262,7 @@ class VaultDirectory:
 
         try:
             return decode_header(read_regular_file(self.file(f"vault-{generation}.header"), MAX_HEADER_SIZE))
-        except (OSError, CorruptError, UnavailableError):
+        except OSError, CorruptError, UnavailableError:
             return None
 
     def remove_generation(self, generation: str) -> None:

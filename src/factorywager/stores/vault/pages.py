@@ -110,7 +110,7 @@ class DamagedDatabase:
         for offset in range(first, first + 2 * int.from_bytes(page[start + 3 : start + 5], "big"), 2):
             try:
                 yield _parse_record(self._payload(page, int.from_bytes(page[offset : offset + 2], "big"), kind))
-            except (IndexError, ValueError, KeyError, OverflowError):  # damaged
+            except IndexError, ValueError, KeyError, OverflowError:  # damaged
                 continue
 
     def _payload(self, page: bytes, offset: int, kind: int) -> bytes:

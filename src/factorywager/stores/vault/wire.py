@@ -123,7 +123,7 @@ def decode_header(data: bytes) -> VaultHeader:
     """
     try:
         return _decode_header(data)
-    except (ValueError, KeyError, CorruptError):
+    except ValueError, KeyError, CorruptError:
         raise CorruptError(
             "the vault's header is damaged",
             hint="restore vault.header from a copy of the vault's directory; if you have none, run `fw store repair "

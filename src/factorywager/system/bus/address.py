@@ -95,7 +95,7 @@ def needs_user_bus_mark() -> bool:
         return not _has_own_home() and os.path.samefile(
             session_bus_addresses()[0].path, f"{_RUNTIME}/{os.getuid()}/bus"
         )
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 
@@ -107,7 +107,7 @@ def _has_own_home() -> bool:
     home = os.environ.get("HOME") or Settings.current().home
     try:
         return home is None or os.path.samefile(home, pwd.getpwuid(os.getuid()).pw_dir)
-    except (OSError, KeyError):
+    except OSError, KeyError:
         return False
 
 

@@ -145,7 +145,7 @@ class BlockingBus(Bus):
                 if sent == len(unsent):
                     return
                 unsent = memoryview(unsent)[sent:]
-            except (KeyboardInterrupt, SystemExit):
+            except KeyboardInterrupt, SystemExit:
                 self._end(make_disconnected_error())  # how much was sent is unknown
                 raise
             except BlockingIOError:
@@ -206,7 +206,7 @@ class BlockingBus(Bus):
         poll = select.poll()
         try:
             poll.register(self._socket, event)
-        except (OSError, ValueError):  # closed by another thread
+        except OSError, ValueError:  # closed by another thread
             return True
         remaining = deadline.remaining()
         return bool(poll.poll(None if remaining is None else remaining * 1000))

@@ -126,7 +126,7 @@ class LatestCopyMarker:
             try:
                 make_private_directory(os.path.dirname(self._path))
                 write_atomically(self._path, self._own, 0o600)
-            except (FactoryWagerError, OSError):
+            except FactoryWagerError, OSError:
                 self._path = None
 
     def is_ours(self) -> bool:

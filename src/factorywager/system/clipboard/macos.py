@@ -64,7 +64,7 @@ class MacClipboard:
             self._appkit = ctypes.CDLL(_APPKIT)
             for function in (self._appkit.objc_getClass, self._appkit.sel_registerName):
                 function.restype, function.argtypes = c_void_p, (c_char_p,)
-        except (OSError, AttributeError):
+        except OSError, AttributeError:
             raise _explain_unreachable() from None
         self._change_count = 0
 

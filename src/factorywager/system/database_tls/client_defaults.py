@@ -98,7 +98,7 @@ def _read_groups(path: str, names: Collection[str]) -> Options | None:
     """The options of these groups in an INI file; ``None`` if it has none of them.  A bare name means "true"."""
     try:
         text = os.fsdecode(read_regular_file(identify_path(path), _MAX_FILE_SIZE))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except OSError as error:
         raise ArgumentValueError(f"cannot read TLS settings from {path}: {error.strerror or 'not a file'}") from None

@@ -74,7 +74,7 @@ def _explain_failure(kind: str, source: str) -> Iterator[None]:
     shown = kind if _is_pem(source) else f"{kind} {source}"
     try:
         yield
-    except (ssl.SSLError, ValueError, TypeError):
+    except ssl.SSLError, ValueError, TypeError:
         advice = ", together with its key (sslkey) and the key's password" if kind == "client certificate" else ""
         raise ArgumentValueError(f"cannot load the {shown}: expected PEM format{advice}") from None
     except OSError as error:

@@ -182,7 +182,7 @@ def _translate_option(dialect: Dialect, name: str, text: str) -> Iterator[tuple[
     if name in _SWITCHES and text.startswith("{"):  # mysql2: ssl={"rejectUnauthorized":true}
         try:
             members = json.loads(text)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise ValueError("a JSON object") from None
         yield "enable", True
         for member, value in members.items():

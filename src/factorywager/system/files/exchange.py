@@ -326,7 +326,7 @@ def _rename(first: str, second: str, flags: int) -> bool:
 
     try:
         renameat2 = ctypes.CDLL(None, use_errno=True).renameat2
-    except (AttributeError, TypeError, OSError):  # not Linux, or a C library without it
+    except AttributeError, TypeError, OSError:  # not Linux, or a C library without it
         return False
     if renameat2(_AT_FDCWD, os.fsencode(first), _AT_FDCWD, os.fsencode(second), flags) == 0:
         return True

@@ -163,7 +163,7 @@ def read_file_text(path: str | Path, max_size: int) -> str:
     """The text of a file's first ``max_size`` bytes; empty if `read_regular_file` cannot read it."""
     try:
         return decode_file_text(read_regular_file(path, max_size))
-    except (OSError, ValueError):  # ValueError: a null character in the path
+    except OSError, ValueError:  # ValueError: a null character in the path
         return ""
 
 
@@ -244,7 +244,7 @@ def read_trusted_file(
     """
     try:
         descriptor = os.open(path, READ_NOFOLLOW_FLAGS)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except OSError as error:
         if error.errno == errno.ENAMETOOLONG:  # no file can have such a name
@@ -285,7 +285,7 @@ def may_be_planted(path: str, start: str) -> bool:
         status = os.lstat(path)
         if not _is_in_checkout(path, status.st_uid, start):
             _check_owner(path, status, DEFAULT_FILE_ERRORS)
-    except (OSError, AccessDeniedError):
+    except OSError, AccessDeniedError:
         return True
     return False
 

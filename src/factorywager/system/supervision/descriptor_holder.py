@@ -59,7 +59,7 @@ class DescriptorHolder:
         try:
             with open(os.devnull, "wb") as devnull:
                 self._process = start_process(command, child_socket.fileno(), devnull.fileno(), devnull.fileno())
-        except (OSError, PlatformError):
+        except OSError, PlatformError:
             self._socket.close()
             raise _make_helper_error() from None
         finally:
@@ -76,7 +76,7 @@ class DescriptorHolder:
             try:
                 socket.send_fds(self._socket, [b"%d" % (instead_of or 0)], [descriptor], socket.MSG_NOSIGNAL)
                 return int(self._socket.recv(16))
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 self._process.kill()  # a late answer would be taken for that to the next message
                 raise _make_helper_error() from None
 

@@ -73,7 +73,7 @@ class MemoryFiles:
         """
         try:
             descriptor = create_memory_file(name, sealable=True)
-        except (AttributeError, OSError):
+        except AttributeError, OSError:
             raise PlatformError(
                 f"cannot pass {name} as an anonymous in-memory file on this system",
                 hint="use files in a private directory instead (files=folder)",
@@ -230,7 +230,7 @@ def _find_memory_directory(environment: Mapping[str, str]) -> str:
     for directory in (environment.get("XDG_RUNTIME_DIR", ""), _SHARED):
         try:
             status, space = os.stat(directory), os.statvfs(directory)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue
         if space.f_blocks and not space.f_bavail:  # it is full
             continue

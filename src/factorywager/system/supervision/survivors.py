@@ -81,6 +81,6 @@ def _signal_group(group: int, number: int) -> bool:
     """Return whether the group has a process that we may signal."""
     try:
         os.killpg(group, number)
-    except (ProcessLookupError, PermissionError):
+    except ProcessLookupError, PermissionError:
         return False
     return True

@@ -82,7 +82,7 @@ def _acquire_lock(path: str, deadline: Deadline) -> tuple[FileLock | None, bool]
                     stack.pop_all()
                     return lock, has_waited
                 holder = os.pread(lock.fileno(), 10, 0).decode(errors="replace").strip()
-        except (OSError, StoreError):
+        except OSError, StoreError:
             return None, has_waited
 
         has_waited, stopped = True, stopped + 1 if _is_stopped(holder) else 0

@@ -17,7 +17,7 @@ def terminal_width(descriptor: int = 1) -> int:
     """The width of the terminal at a descriptor, or ``$COLUMNS``; between 40 and 200."""
     try:
         width = int(os.environ.get("COLUMNS") or os.get_terminal_size(descriptor).columns or _DEFAULT_WIDTH)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         width = _DEFAULT_WIDTH
     return max(_MIN_WIDTH, min(width, _MAX_WIDTH))
 

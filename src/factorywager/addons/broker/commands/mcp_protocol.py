@@ -128,7 +128,7 @@ class McpServer:
     def _receive(self, line: bytes) -> None:
         try:
             message = json.loads(line)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return self._send(id=None, error={"code": _PARSE_ERROR, "message": "invalid JSON"})
         if not isinstance(message, dict) or not isinstance(message.get("id", 0), str | int):
             return self._send(id=None, error={"code": _INVALID_REQUEST, "message": "expected one JSON-RPC message"})

@@ -82,7 +82,7 @@ def _parse_json_members(body: bytes) -> Iterator[BodyField]:
                     _encode_json_value,
                 )
             offset = _skip_space(text, end)
-    except (ValueError, IndexError, RecursionError):
+    except ValueError, IndexError, RecursionError:
         return
 
 

@@ -122,7 +122,7 @@ class Http2Forwarder:
                 await source.flush()
         except ConnectionResetError:
             pass
-        except (HyperframeError, HPACKError):
+        except HyperframeError, HPACKError:
             source.stream.abort()
         target.stream.end()
 

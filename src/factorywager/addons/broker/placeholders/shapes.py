@@ -87,7 +87,7 @@ def _imitate_jwt(value: str) -> str | None:
         return None
     try:
         header, claims = (json.loads(urlsafe_b64decode(f"{segment}==")) for segment in jwt.groups())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
     algorithm, now = str(header.get("alg")), int(time.time())

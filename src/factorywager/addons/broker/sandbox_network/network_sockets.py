@@ -79,7 +79,7 @@ class NetworkSockets:
                 free = next(spare for spare in self._spare if spare.family == family and not spare.getsockname()[1])
                 free.bind((address, port))
                 free.listen(socket.SOMAXCONN)
-            except (StopIteration, OSError):
+            except StopIteration, OSError:
                 if family == socket.AF_INET:  # IPv6 may be turned off
                     failed.append(port)
         return failed

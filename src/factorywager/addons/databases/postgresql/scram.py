@@ -61,7 +61,7 @@ class Scram:
         try:
             self._client.set_server_first(challenge.decode())
             return str(self._client.get_client_final()).encode()
-        except (ScramException, ValueError):
+        except ScramException, ValueError:
             raise PlatformError("the server sent an invalid SCRAM-SHA-256 message") from None
 
     def check(self, answer: bytes) -> None:
@@ -72,7 +72,7 @@ class Scram:
         """
         try:
             self._client.set_server_final(answer.decode())
-        except (ScramException, ValueError):
+        except ScramException, ValueError:
             raise AuthenticationError(
                 "the server could not prove that it knows the password: it may be an impostor"
             ) from None

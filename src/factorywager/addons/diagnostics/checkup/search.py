@@ -178,7 +178,7 @@ class _Search:
             results = []
             try:
                 results.extend(task.run())
-            except (FileNotFoundError, NotADirectoryError):
+            except FileNotFoundError, NotADirectoryError:
                 continue
             except OSError as error:
                 results.append(CheckupGap(task.path, describe_skip_reason(error)))
@@ -190,7 +190,7 @@ class _Search:
         """Check a path that the user has specified; it is searched after the known locations."""
         try:
             real = os.path.realpath(path, strict=True)  # noqa: TID251
-        except (FileNotFoundError, NotADirectoryError):  # the argument is not repeated: it could be a secret
+        except FileNotFoundError, NotADirectoryError:  # the argument is not repeated: it could be a secret
             which = f"PATH number {self._paths.index(path) + 1}" if len(self._paths) > 1 else "the path to check"
             raise NotFoundError(f"{which} does not exist", hint="specify a directory or a file") from None
         self.covers_home |= self._real_home is not None and is_within(self._real_home, real)

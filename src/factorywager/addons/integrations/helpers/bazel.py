@@ -28,7 +28,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     try:
         request: Any = json.loads(data)
         url = request["uri"].partition("?")[0].partition("#")[0]
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         url = ""
     if not words or words[-1] != "get" or "://" not in url:
         raise ArgumentValueError("invalid Bazel request: expected `get` and a URI on standard input")

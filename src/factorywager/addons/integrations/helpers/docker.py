@@ -53,7 +53,7 @@ def _parse_store_request(data: bytes) -> CredentialRequest | ToolReply:
     try:
         request: dict[str, Any] = json.loads(data)
         server, user, value = (str(request.get(name) or "") for name in ("ServerURL", "Username", "Secret"))
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         request = {}
     if not request:  # outside of the handler: the error of `json` holds the text, and with it the secret
         raise ArgumentValueError("invalid Docker request: no credentials provided")

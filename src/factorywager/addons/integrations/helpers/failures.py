@@ -81,6 +81,6 @@ def read_recent_failures(number: int) -> Sequence[HelperFailure]:
         try:
             when, tool, place, code = json.loads(line)
             failures.append(HelperFailure(int(when), str(tool), str(place), str(code)))
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             continue  # a line that was cut off
     return failures

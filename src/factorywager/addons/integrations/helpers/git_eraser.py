@@ -66,7 +66,7 @@ def _run(argv: list[str], request: bytes) -> bytes:
             check=False,
             creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return b""
     return done.stdout
 

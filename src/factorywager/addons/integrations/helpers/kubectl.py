@@ -25,7 +25,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         info: Any = json.loads(environment.get("KUBERNETES_EXEC_INFO", "{}"))
         version = info.get("apiVersion", _VERSIONS[0])
         server = (info.get("spec") or {}).get("cluster", {}).get("server", "")
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         raise ArgumentValueError("invalid $KUBERNETES_EXEC_INFO: expected the JSON object that kubectl sets") from None
     if version not in _VERSIONS:
         raise ArgumentValueError(

@@ -27,7 +27,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     try:
         request: Any = json.loads(data)
         token = request["token"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         token = None
     if not isinstance(token, str) or not token or len(request) > 1:
         raise ArgumentValueError("invalid Terraform request: expected a JSON object with only a token")

@@ -127,7 +127,7 @@ class AgentIntegration:
         """Whether the file defines our server, and not only others that are started with `factorywager run`."""
         try:
             return _NAME in self._read_servers(text, path)
-        except (CorruptError, ConflictError):
+        except CorruptError, ConflictError:
             return False
 
     def _remove_entry(self, text: str, path: str) -> str:

@@ -78,7 +78,7 @@ def _find_closers(text: str) -> dict[int, int]:
     """For each line of reindented JSON that opens a bracket, the line that closes it.  Empty for other formats."""
     try:
         json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     closers, opened = {}, []
     for number, line in enumerate(text.splitlines()):
@@ -97,5 +97,5 @@ def _reindent_json(text: str) -> str:
     """JSON with a member on each line: if a file has all on one, every other login of it would be shown as new."""
     try:
         return json.dumps(load_json(text), indent=4, ensure_ascii=False)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text

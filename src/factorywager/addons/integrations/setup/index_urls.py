@@ -168,7 +168,7 @@ def describe_netrc_logins(tool: str, logins: Sequence[IndexLogin], environment: 
         return []
     try:
         machines = netrc.netrc(path)
-    except (OSError, ValueError, netrc.NetrcParseError):  # the tool ignores it too
+    except OSError, ValueError, netrc.NetrcParseError:  # the tool ignores it too
         return []
 
     hosts = []

@@ -132,7 +132,7 @@ class LoginVerifier:
             value = yield from operations.get(
                 Ref(login.entry, login.user) if login.user else Ref(HELPERS_SERVICE, login.entry)
             )
-        except (LockedError, InteractionNotAllowedError):
+        except LockedError, InteractionNotAllowedError:
             return True
         except StoreError:
             return False
@@ -160,7 +160,7 @@ def _shows_login(done: ProcessResult, call: LoginCall) -> bool:
     """Whether the output is the login; what is not in the form of an answer is none."""
     try:
         return done.status == 0 and call.shows(done.output.decode("utf-8", "surrogateescape"))
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         return False
 
 

@@ -110,7 +110,7 @@ def _read_app(directory: str, config: str) -> str:
 
         try:
             document = _read_config(path)
-        except (OSError, ValueError, RecursionError, CorruptError):  # a parser's message may quote a secret
+        except OSError, ValueError, RecursionError, CorruptError:  # a parser's message may quote a secret
             raise ArgumentValueError(
                 f"cannot read the Fly.io app from {format_path(path)}", hint="check the file with `fly config validate`"
             ) from None

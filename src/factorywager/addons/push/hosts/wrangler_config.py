@@ -157,7 +157,7 @@ def _read_config(path: str) -> Mapping[str, Any]:
         sections = [config, *config.get("env", {}).values()]
         if all(isinstance(section.get(key, kind()), kind) for section in sections for key, kind in _TYPES.items()):
             return config
-    except (OSError, ValueError, RecursionError, AttributeError):
+    except OSError, ValueError, RecursionError, AttributeError:
         pass
     raise CorruptError(f"cannot read the Worker's name from {format_path(path)}", hint="fix the file and try again")
 

@@ -80,7 +80,7 @@ class CommandDriver(Generated):
             description = json.loads(printed)
             facts = {name: kind(description[name]) for name, kind in _FACTS.items() if name in description}
             self._verbs = frozenset(description["verbs"])
-        except (ValueError, TypeError, KeyError):
+        except ValueError, TypeError, KeyError:
             raise CorruptError(
                 f"`{self._argv[0]} describe` did not print a JSON object with a list of `verbs`", hint=_PROTOCOL_HINT
             ) from None

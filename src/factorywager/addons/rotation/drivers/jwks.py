@@ -117,7 +117,7 @@ def _parse_jwks(raw: bytes) -> dict[str, Any]:
         document = json.loads(raw)
         if all(isinstance(key, dict) for key in document["keys"]):
             return dict(document)
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         pass
     raise CorruptError("invalid JWKS: expected a JSON object with a list of `keys`")
 

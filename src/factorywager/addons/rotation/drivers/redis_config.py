@@ -81,7 +81,7 @@ def _read_local_config(host: str, facts: dict[str, str]) -> tuple[Directives, Di
             return None
         main = _read_directives(facts["config_file"])
         return main, list(_read_included(main, _MAX_INCLUDE_DEPTH))
-    except (OSError, KeyError, ValueError):
+    except OSError, KeyError, ValueError:
         return None
 
 

@@ -89,7 +89,7 @@ class GitSweeper:
             filtered = self._git.edit_config(data, undone)
             saved_path = untrusted.move_aside(path)
             untrusted.write_file(path, filtered, 0o666)
-        except (OSError, PlatformError):
+        except OSError, PlatformError:
             yield _disable_file(path)
         else:
             yield (

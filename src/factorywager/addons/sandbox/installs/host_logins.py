@@ -26,7 +26,7 @@ def load_netrc(registries: Registries) -> None:
 
     try:
         entries = netrc.netrc(path)
-    except (netrc.NetrcParseError, ValueError):
+    except netrc.NetrcParseError, ValueError:
         raise CorruptError(f"{path} is not a valid netrc file", hint="fix the file, then try again") from None
     lines = []
     for host in sorted({server.host for server in registries.servers}):

@@ -187,7 +187,7 @@ def _walk(root: str) -> Iterator[os.DirEntry[str]]:
                 f"--sandbox cannot search {directory} for files to hide: permission denied",
                 hint="make the directory readable, or move it out of the project",
             ) from None
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             continue
 
         if directory.endswith("/target") and any(entry.name == "CACHEDIR.TAG" for entry in entries):

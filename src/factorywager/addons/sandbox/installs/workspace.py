@@ -41,7 +41,7 @@ def read_toml(path: str) -> dict[str, Any]:
 
     try:
         return tomllib.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
 
 
@@ -49,7 +49,7 @@ def read_json(path: str) -> object:
     """Like `read_toml`, for JSON."""
     try:
         return json.loads(read_text(path))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
 
 

@@ -100,7 +100,7 @@ def _read_saved_plan(path: str, timeout: float) -> tuple[str, SyncConsent]:
         document = json.loads(raw)
         FORMAT.check_version(document.get("format"))
         return str(document["seal"]), SyncConsent(**document["allowed"])
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError, CorruptError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError, CorruptError:
         raise ArgumentValueError(
             f"{path} is not a valid sync plan", hint="create one with `fw store sync --save FILE`"
         ) from None

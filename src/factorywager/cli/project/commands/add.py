@@ -47,7 +47,7 @@ def _parse_type(text: str) -> Any:
 
         try:
             specification = tomllib.loads(f"type = {text}")["type"]
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             raise ArgumentValueError(
                 "invalid type: expected a type name, or a table such as '{ int = { min = 1 } }'"
             ) from None

@@ -122,7 +122,7 @@ def _read_current(session: Session, ref: Ref, *, is_required: bool) -> Secret | 
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", ExpiredWarning)  # it is being replaced
             return session.run((session.operations if is_required else session.operations.stored()).get(ref))
-    except (AccessDeniedError, ConflictError, CorruptError, PlatformError):
+    except AccessDeniedError, ConflictError, CorruptError, PlatformError:
         if is_required:
             raise
         session.output.warning("cannot read the current value, so none of its lines are kept")

@@ -79,7 +79,7 @@ def read(note: str) -> SignedCheckpoint:
         checkpoint = Checkpoint(origin, int(size), a2b_base64(root, strict_mode=True))
         signature_line = next(line for line in signatures.splitlines() if line.startswith(f"{_DASH}{origin} "))
         raw = a2b_base64(signature_line.rpartition(" ")[2], strict_mode=True)
-    except (ValueError, Error, StopIteration):
+    except ValueError, Error, StopIteration:
         raise CorruptError(_INVALID_MESSAGE) from None
     if checkpoint.text != text + "\n" or len(checkpoint.root) != _ROOT_BYTES or len(raw) != 4 + _SIGNATURE_BYTES:
         raise CorruptError(_INVALID_MESSAGE)

@@ -154,7 +154,7 @@ def decode_record(line: bytes, step: RatchetStep | None) -> LogRecord | None:
     try:
         members = loads(line)
         number, time, op = members["n"], members["t"], members["op"]
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         return None
     if type(number) is not int or type(time) is not int or not isinstance(op, str):
         return None
@@ -182,7 +182,7 @@ def _encrypt_names(text: str, key: bytes, time: int) -> str:
 def _decrypt_names(encrypted: str, key: bytes, time: int) -> Mapping[str, Any] | None:
     try:
         subject = loads(_xor_keystream(a2b_base64(encrypted, strict_mode=True), key, time))
-    except (Error, ValueError, OverflowError, RecursionError):  # OverflowError: no writer has such a time
+    except Error, ValueError, OverflowError, RecursionError:  # OverflowError: no writer has such a time
         return None
     return subject if isinstance(subject, dict) else None
 

@@ -63,7 +63,7 @@ def _finish_or_undo(session: Session, migrations: Migrator, journal: Journal[Fil
     if may_finish and journal.stage is Stage.ACTING:
         try:
             session.run(migrations.resume(selector))
-        except (ConflictError, NotFoundError):
+        except ConflictError, NotFoundError:
             pass  # a file or an entry has changed since, and undoing keeps such changes
         else:
             session.output.note(f"Finished the interrupted import of {files}.")

@@ -65,7 +65,7 @@ def find_reads(text: str) -> Iterator[EnvRead]:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # the program's own escapes are not ours to report
             tree = ast.parse(text)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return
     nodes = list(ast.walk(tree))
     module = PythonModule(nodes)
@@ -77,7 +77,7 @@ def find_notebook_reads(text: str) -> Iterator[EnvRead]:
     """Every read of a code cell, at its line of the file; lines for the shell and for magic are left out."""
     try:
         document = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     cells = document.get("cells", ()) if isinstance(document, Mapping) else ()
     if not isinstance(cells, list):

@@ -84,7 +84,7 @@ def _parse_taskfile(path: str, text: str) -> Mapping[str, Any]:
 
     try:
         return dict(read_documents(text, path)[0])
-    except (CorruptError, TypeError, ValueError):  # Task reports it
+    except CorruptError, TypeError, ValueError:  # Task reports it
         return {}
 
 
