@@ -130,13 +130,11 @@ def decode_journal(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
     document: dict[str, Any] = loads(raw)
     journal_version, item_version, *_ = document.pop("version", (None, None))
     FORMAT.check_version(journal_version)
-    return Journal(
-        **document
-        | {
-            "stage": Stage(document["stage"]),
-            "items": tuple(codec.read(item, item_version) for item in document["items"]),
-        }
-    )
+    decoded: dict[str, Any] = {
+        "stage": Stage(document["stage"]),
+        "items": tuple(codec.read(item, item_version) for item in document["items"]),
+    }
+    return Journal(**document | decoded)
 
 
 def encode_item(item: Item, codec: Codec[Item]) -> bytes:

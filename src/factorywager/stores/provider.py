@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from importlib import import_module
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol, cast
 
 from factorywager.errors import UnavailableError
 
@@ -104,7 +104,7 @@ class BuiltInProvider:
             store = factory(find_store_address(self.name, settings))
         else:
             store = factory()
-        return store
+        return cast("Store", store)
 
     def with_factory(self, factory: Callable[[Settings], Store]) -> BuiltInProvider:
         """Return a copy of this provider that opens its store with ``factory``."""

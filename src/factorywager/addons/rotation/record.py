@@ -146,7 +146,8 @@ def locate_entries(service: str, names: Iterable[str]) -> list[Ref]:
 
 
 def _decode(document: dict[str, Any]) -> RotationRecord:
-    return RotationRecord(**document | {"names": tuple(document["names"]), "state": RotationState(document["state"])})
+    decoded: dict[str, Any] = {"names": tuple(document["names"]), "state": RotationState(document["state"])}
+    return RotationRecord(**document | decoded)
 
 
 FORMAT: Final = StoredFormat("the rotation record", 1)

@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 from collections.abc import Collection, Mapping, Sequence
 from json import dumps, loads
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
@@ -215,7 +215,7 @@ class SyncHistory:
     def _read_snapshots(self) -> Flow[list[dict[str, SyncedState | None]]]:
         """The entries in sync before each run, of those that it was to change."""
         stored = yield from self._records.vault.get_many(self._service, None, self._records.terms())
-        snapshots = [loads(stored[run].reveal()) if run in stored else {} for run in self._runs]
+        snapshots: list[Any] = [loads(stored[run].reveal()) if run in stored else {} for run in self._runs]
         return [
             {name: None if state is None else SyncedState(*state) for name, state in run.items()} for run in snapshots
         ]

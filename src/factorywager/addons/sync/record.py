@@ -46,7 +46,8 @@ def _encode(item: AppliedChange) -> dict[str, Any]:
 
 def _decode(document: dict[str, Any]) -> AppliedChange:
     known = document["known"]
-    return AppliedChange(**document | {"known": None if known is None else SyncedState(*known)})
+    decoded: dict[str, Any] = {"known": None if known is None else SyncedState(*known)}
+    return AppliedChange(**document | decoded)
 
 
 FORMAT: Final = StoredFormat("the sync history", 1)

@@ -105,8 +105,12 @@ def _decode(document: dict[str, Any]) -> FileRecord:
     entries = tuple(EntryRecord(**entry) for entry in document["entries"])
     document.setdefault("begun", document["after"] is not None)  # not in records of earlier versions
     owner = document.get("owner")
-    known = {"treatment": FileTreatment(document["treatment"]), "owner": None if owner is None else tuple(owner)}
-    return FileRecord(**document | known | {"entries": entries})
+    decoded: dict[str, Any] = {
+        "treatment": FileTreatment(document["treatment"]),
+        "owner": None if owner is None else tuple(owner),
+        "entries": entries,
+    }
+    return FileRecord(**document | decoded)
 
 
 def _open_legacy_records(vault: VaultStore) -> LegacyRecords:
