@@ -300,7 +300,7 @@ def test_redacted_traceback_masks_frame_locals_lazily_on_access(redactor: Redact
 class Frame:
     """What billiard makes of a frame, to send it to another process; Celery logs it."""
 
-    f_globals = MappingProxyType({"__name__": ""})
+    f_globals = property(lambda self: {"__name__": ""})
     co_filename, co_name = "...", "[rest of traceback truncated]"
     tb_lineno, tb_lasti, tb_next = -1, 0, None
 

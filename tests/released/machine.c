@@ -4,6 +4,7 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
+#include <semaphore.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,4 +59,11 @@ time_t time(time_t *into) {
     clock_gettime(CLOCK_REALTIME, &exact);
     if (into) *into = exact.tv_sec;
     return exact.tv_sec;
+}
+
+/* A Python that was built for an old glibc waits for a lock until a time on that clock, which the kernel compares with its own. */
+int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict until) {
+    const char *behind = getenv("CLOCK_BEHIND");
+    struct timespec real = {until->tv_sec + (behind ? atol(behind) : 0), until->tv_nsec};
+    return sem_clockwait(semaphore, CLOCK_REALTIME, &real);
 }

@@ -97,7 +97,6 @@ class BuiltInProvider:
             return self._store(settings)
         module, _, name = self._store.partition(":")
         factory = getattr(import_module(f".{module}", __package__), name)
-        store: Store
         if module == "registry":
             store = factory(settings)
         elif self.placed:

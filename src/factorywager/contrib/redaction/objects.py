@@ -198,7 +198,12 @@ class ObjectWalk:
                 items = [type(copy), copy, copy.__traceback__]
             case _:
                 items = list(map(self, value))
-        return value if _are_identical(items, value) else tuple.__new__(type(value), items)
+        if _are_identical(items, value):
+            return value
+
+        clean = tuple.__new__(type(value), items)
+        set_attributes(clean, {name: self(item) for name, item in read_attributes(value).items()})
+        return clean
 
     def _record(self, value: Any) -> Any:
         """Dataclasses and the like, which some formatters write field by field; or any other object."""
