@@ -60,10 +60,12 @@ def test_a_release_is_published_only_after_an_audit() -> None:
     assert "pip_audit --strict " in RELEASE["jobs"]["audit"]["steps"][-1]["run"]
 
 
-def test_matrix_uses_the_oldest_and_newest_supported_python() -> None:
+def test_macos_and_windows_jobs_use_the_supported_python() -> None:
     supported = re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text())
     for job in ("macos", "windows"):
-        assert JOBS[job]["strategy"]["matrix"]["python"] == [supported[0], supported[-1]]
+        assert [
+            step["with"]["python-version"] for step in JOBS[job]["steps"] if step.get("id") == "python"
+        ] == supported
 
 
 @pytest.mark.parametrize(("job", "language", "other"), [("macos", "sh", ""), ("windows", "powershell", "python3 ")])

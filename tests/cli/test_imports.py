@@ -382,7 +382,8 @@ def test_load_imports_no_heavy_module_and_nothing_that_writes_files(env: dict[st
 
     unwanted = DEAR | BUS | CACHE | COMMANDS | FACADES | WRITING_ONLY | {"datetime", "tomllib"}
     unwanted |= {"factorywager.system.files.writing", "factorywager.detection.tokens"}
-    assert _among(_imported(there + load, **env), unwanted - {"json"}) == []
+    unwanted -= {"json", "ast"}  # python-dotenv's parser uses `typing.NamedTuple`, which imports the latter
+    assert _among(_imported(there + load, **env), unwanted) == []
 
 
 @pytest.mark.parametrize("store", ["keychain", "credential_manager"])
