@@ -38,10 +38,10 @@ def test_the_files_and_folders_of_the_mutation_tests_exist() -> None:
     assert [path for path in paths if not path.exists()] == []
 
 
-def test_ci_runs_the_readme_steps_on_the_oldest_and_newest_supported_python() -> None:
+def test_ci_runs_the_readme_steps_twice_on_the_supported_python() -> None:
     versions = re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text())
     runs = re.findall(r'(?m)^ +\.ci/new-user (.*?) "', (ROOT / ".ci/run").read_text())
-    assert runs == [f"--with-credentials {versions[0]}.0", versions[-1]]
+    assert runs == [f"--with-credentials {versions[0]}", versions[-1]]
 
 
 def _commit(repository: Path) -> None:

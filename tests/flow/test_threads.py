@@ -1,11 +1,8 @@
 """Daemon threads and timers. `tests/api/test_exhausted_resources.py` tests them at a real exit."""
 
-import sys
 import threading
 
-import pytest
-
-from factorywager.flow.threads import Timer, start_daemon_thread
+from factorywager.flow.threads import Timer
 from harness.process import WAIT_TIMEOUT
 
 
@@ -27,9 +24,3 @@ def test_cancelled_timer_ends_its_thread_without_the_call():
     timer.cancel()
     timer.cancel()
     assert calls == []
-
-
-def test_no_thread_is_started_while_python_shuts_down(monkeypatch):
-    monkeypatch.setattr(sys, "is_finalizing", lambda: True)
-    with pytest.raises(RuntimeError, match="shutting down"):
-        start_daemon_thread(lambda: None, "late")

@@ -12,6 +12,7 @@ _MFD_CLOEXEC: Final = 1  # linux/memfd.h
 _MFD_ALLOW_SEALING: Final = 2
 _PIDFD_SEND_SIGNAL: Final = 424  # asm-generic/unistd.h, which x86-64 and Arm follow for these
 _PIDFD_OPEN: Final = 434
+LISTEN_BACKLOG: Final = 4096  # the kernel's default limit; `socket.SOMAXCONN` is 128 in Pythons built for an old glibc
 _KILL: Final = 9  # signal(7); Windows lacks `signal.SIGKILL`
 
 

@@ -12,6 +12,7 @@ from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import PlatformError
+from factorywager.system.libc import LISTEN_BACKLOG
 from factorywager.system.supervision import windows_folder
 
 from .endpoint import BrokerEndpoint
@@ -88,7 +89,7 @@ def _listen() -> socket.socket:
             listener = opened.enter_context(socket.socket())
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_EXCLUSIVEADDRUSE, 1)
             listener.bind(("127.0.0.1", 0))
-            listener.listen(socket.SOMAXCONN)
+            listener.listen(LISTEN_BACKLOG)
             opened.pop_all()
             return listener
     except OSError as error:

@@ -18,6 +18,7 @@ from typing import Final
 from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
 from factorywager.system.files.private import make_private_directory, try_remove
 from factorywager.system.launch import Program, make_start_error
+from factorywager.system.libc import LISTEN_BACKLOG
 
 from .server import ForwardingServer
 
@@ -61,7 +62,7 @@ class SocketEndpoint:
                 self._listener.bind(self.path)
                 stack.callback(try_remove, self.path)
                 os.chmod(self.path, 0o600)
-                self._listener.listen(socket.SOMAXCONN)
+                self._listener.listen(LISTEN_BACKLOG)
                 self._janitor = subprocess.Popen(  # noqa: S603
                     ["/bin/sh", "-c", _JANITOR, "fw", self.path, temporary],
                     bufsize=0,

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Final
 
-from factorywager.system.libc import create_memory_file
+from factorywager.system.libc import LISTEN_BACKLOG, create_memory_file
 
 from .redirection import redirect_traffic
 
@@ -39,7 +39,7 @@ class NetworkSockets:
         """Create them in this process's network namespace, which must be a new one."""
         if sys.platform != "linux":
             raise NotImplementedError
-        proxy, direct = (socket.create_server(("127.0.0.1", 0), backlog=socket.SOMAXCONN) for _ in range(2))
+        proxy, direct = (socket.create_server(("127.0.0.1", 0), backlog=LISTEN_BACKLOG) for _ in range(2))
         names = socket.socket(type=socket.SOCK_DGRAM)
         names.bind(("127.0.0.1", 0))
         try:
@@ -78,7 +78,7 @@ class NetworkSockets:
             try:
                 free = next(spare for spare in self._spare if spare.family == family and not spare.getsockname()[1])
                 free.bind((address, port))
-                free.listen(socket.SOMAXCONN)
+                free.listen(LISTEN_BACKLOG)
             except StopIteration, OSError:
                 if family == socket.AF_INET:  # IPv6 may be turned off
                     failed.append(port)
