@@ -61,5 +61,4 @@ def test_the_only_copyleft_package_is_a_documented_extra() -> None:
     assert set(_strange(brought)) == COPYLEFT
     readme = (ROOT / "README.md").read_text()
     assert "GPL-3.0" in readme.partition("## Licence")[2]
-    formats = " ".join((ROOT / "docs/reference/formats.md").read_text().split())
-    assert "the extra `keepass`, which installs pykeepass, under the GPL-3.0" in formats
+    assert "It installs pykeepass, which is under the GPL-3.0" in (ROOT / "docs/installation.md").read_text()

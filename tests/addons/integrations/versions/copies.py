@@ -75,7 +75,8 @@ def _environment(lock: str) -> Path:
     done = path / "done"
     if not done.exists() or done.read_text() != file.read_text():
         uv = [sys.executable, "-m", "uv"]
-        _run(*uv, "venv", "--quiet", "--clear", "--python", "3.11", str(path))  # the old ones know no later Python
+        python = sys.executable if lock == "newest" else "3.11"  # the old ones know no later Python
+        _run(*uv, "venv", "--quiet", "--clear", "--python", python, str(path))
         _run(*uv, "pip", "install", "--quiet", "--python", str(path), "--no-deps", "--require-hashes", "-r", str(file))
         done.write_text(file.read_text())
     return path

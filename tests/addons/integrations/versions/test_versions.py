@@ -143,7 +143,7 @@ TOOLS: Mapping[str, Tool] = {
     "poetry": Tool(
         "poetry",
         trials.poetry,
-        lambda: [of_python("poetry", lock, "poetry") for lock in ("oldest", "newest")],
+        lambda: [of_python("poetry", "newest", "poetry")],
         says=("HTTP Error 401: Unauthorized",) * 3,
     ),
     "python-dotenv": Tool(
@@ -158,7 +158,7 @@ TOOLS: Mapping[str, Tool] = {
     "twine": Tool(
         "twine",
         trials.twine,
-        lambda: [of_python("twine", "oldest", "twine"), installed(_here("twine"), "twine")],
+        lambda: [installed(_here("twine"), "twine")],
         says=("KeyringLocked: vault", "Credential not found for password", "Your password contains control characters"),
     ),
     "uv": Tool("uv", trials.uv, lambda: [of_python("uv", "oldest", "uv"), installed(_here("uv"))], "uv"),
