@@ -17,9 +17,9 @@ import yaml
 from .parts import node_home, require
 from .platforms.darwin_like import DarwinLike
 from .platforms.developers import WITHOUT_TRIO
-from .platforms.newest_windows_python import write_launcher, write_launchers
 from .platforms.powershell import run_powershell
 from .platforms.windows_node import install_windows_node
+from .platforms.windows_python import write_launcher, write_launchers
 from .platforms.wine import Wine
 
 ROOT: Final = Path(__file__).parents[2]
@@ -115,12 +115,12 @@ def create_macos_runner(darwin: DarwinLike, home: Path) -> Runner:
     return Runner("macos", darwin.build_environment(env), prefix=prefix)
 
 
-def create_windows_runner(wine: Wine, home: Path, python: Path) -> Runner:
+def create_windows_runner(wine: Wine, home: Path) -> Runner:
     """The steps' shells are Linux's, because those for Windows do not run under Wine.
 
     They start the Windows programs, for which ``pwsh.exe`` is a mock.
     """
-    launchers = home / "Scripts"
+    python, launchers = wine.python_home / "python.exe", home / "Scripts"
     for folder in (launchers, home / "AppData/Roaming", home / "AppData/Local"):
         folder.mkdir(parents=True)
     write_launchers(launchers, wine.path(python))

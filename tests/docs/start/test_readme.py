@@ -16,7 +16,7 @@ import pytest
 from harness.loaders import MODULES
 from harness.pages.journey import README, follow
 from harness.parts import require
-from harness.platforms.newest_windows_python import PLATFORM
+from harness.platforms.windows_python import PLATFORM
 from harness.release import copy_project
 from harness.shell import Question
 

@@ -14,8 +14,7 @@ from packaging.requirements import Requirement
 from ..parts import require
 from ..runner import git
 from .darwin_like import DarwinLike
-from .newest_windows_python import PLATFORM, install_newest_python
-from .windows_python import kept, run
+from .windows_python import PLATFORM, kept, run
 from .wine import Wine
 
 ROOT: Final = Path(__file__).parents[3]
@@ -44,7 +43,7 @@ class WindowsDeveloper:
         self.clone = self.home / "factorywager"
         git(ROOT, "clone -q -c core.autocrlf=true", ROOT, self.clone)
         assert wine.run(["winecfg", "-v", "win10"]).status == 0
-        python = install_newest_python()
+        python = wine.python_home / "python.exe"
         self.prefix = [*require("wine64"), str(python), "-c", _LOG_IN]
         self.prefix += [rf"C:\users\{USER}", rf"C:\users\{USER}\{self.clone.name}"]
         self.env = {name: value for name, value in wine.env.items() if not name.startswith("PYTHON")}

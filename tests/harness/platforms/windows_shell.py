@@ -1,4 +1,4 @@
-"""`WindowsShell`: ``cmd.exe`` at a console under Wine, with the newest Windows CPython, Node.js and ``fw.exe``."""
+"""`WindowsShell`: ``cmd.exe`` at a console under Wine, with CPython, Node.js and ``fw.exe``."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from typing import Final
 from ..parts import require
 from ..shell import SIZE, Question, Shell, Shown
 from ..terminal import Terminal
-from .newest_windows_python import VERSION, install_newest_python, write_launchers
 from .windows_node import install_windows_node
+from .windows_python import VERSION, write_launchers
 from .wine import Wine
 
 _SOURCES: Final = Path(__file__).parents[3] / "src"
@@ -41,7 +41,7 @@ class WindowsShell(Shell):
     def __init__(self, env: Mapping[str, str], directory: Path, system: Path) -> None:
         self._env = env
         self._wine = wine = Wine(system).start()
-        python, home = install_newest_python(), Path(env["HOME"])
+        python, home = wine.python_home / "python.exe", Path(env["HOME"])
         write_launchers(system, wine.path(python))
         # Like `pip install --user -e`: a virtual environment does not see the working tree.
         packages = system / f"Python{VERSION.replace('.', '')}" / "site-packages"

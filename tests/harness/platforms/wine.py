@@ -16,8 +16,7 @@ from ..plugin.crashes import crashes
 from ..process import Process
 from ..runner import Result
 from ..terminal import Terminal
-from .newest_windows_python import install_newest_python, write_launchers
-from .windows_python import kept, windows_python
+from .windows_python import kept, windows_python, write_launchers
 
 _PATIENCE = 120.0  # seconds
 
@@ -45,7 +44,7 @@ class Wine:
             "WINEPREFIX": str(self.prefix),
             "WINEDEBUG": "-all",
             "WINEDLLOVERRIDES": "mscoree,mshtml=",  # no .NET, no browser: it would ask to install them
-            "PYTHONDONTWRITEBYTECODE": "1",
+            "PIP_IGNORE_REQUIRES_PYTHON": "1",  # see `windows_python.VERSION`
             "PYTHONUTF8": "1",
         }
         self._company: Process | None = None
@@ -61,12 +60,8 @@ class Wine:
         scripts.mkdir(parents=True)
         settings = f"home = {self.path(self.python_home)}\ninclude-system-site-packages = true\n"
         scripts.with_name("pyvenv.cfg").write_text(settings)
-        shutil.copy(install_newest_python().parent / "Lib/venv/scripts/nt/venvlauncher.exe", scripts / "python.exe")
-        # This launcher is newer than our Python, which expects its own path as argv[0], as its own launcher passes it.
-        packages = scripts.with_name("Lib") / "site-packages"
-        packages.mkdir(parents=True)
-        base = self.path(self.python_home / "python.exe")
-        (packages / "base.pth").write_text(f"import sys; sys._base_executable = {base!r}\n")
+        shutil.copy(self.python_home / "Lib/venv/scripts/nt/venvlauncher.exe", scripts / "python.exe")
+        (scripts.with_name("Lib") / "site-packages").mkdir(parents=True)
         write_launchers(scripts, self.path(scripts / "python.exe"))
         return self.path(scripts / "fw.exe")
 

@@ -14,7 +14,6 @@ from xml.etree import ElementTree
 import pip._vendor.distlib
 import pytest
 
-from harness.platforms.newest_windows_python import install_newest_python
 from harness.platforms.windows_node import install_windows_node
 from harness.platforms.wine import Wine
 from harness.runner import Result, Runner
@@ -54,7 +53,7 @@ class WindowsUser(Runner):
         self.bin.mkdir(parents=True)
         venv = self.home / "venv"
         options = ("--without-pip", "--system-site-packages")
-        assert wine.run([install_newest_python(), "-m", "venv", *options, wine.path(venv)]).status == 0
+        assert wine.python("-m", "venv", *options, wine.path(venv)).status == 0
         (venv / "Lib/site-packages/sources.pth").write_text(wine.path(ROOT / "src"))
         self.python = wine.path(venv / "Scripts/python.exe")
         for name, entry in tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["scripts"].items():
@@ -64,8 +63,6 @@ class WindowsUser(Runner):
             "USERPROFILE": wine.path(self.home),
             "HOMEDRIVE": "",
             "HOMEPATH": "",
-            "PYTHONDONTWRITEBYTECODE": "",  # compiling would take most of the time
-            "PYTHONPYCACHEPREFIX": wine.path(wine.prefix / "bytecode"),
             "APPDATA": wine.path(self.home / "AppData/Roaming"),
             "LOCALAPPDATA": wine.path(self.home / "AppData/Local"),
             "PATH": f"{wine.path(self.bin)};C:\\windows\\system32",

@@ -8,7 +8,6 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from harness.platforms.newest_windows_python import install_newest_python
 from harness.platforms.windows_project import WindowsCommandLine
 from harness.platforms.wine import Wine
 
@@ -96,7 +95,6 @@ def test_project_imported_into_the_vault_is_readable_after_the_suggested_move_pr
 def test_team_pull_leaves_a_value_too_long_for_credential_manager_in_the_team_file(
     project: LargeKeyProject, key: str
 ) -> None:
-    project.program[0] = project.wine.path(install_newest_python())  # which has the `team` extra
     project.file.unlink()
     (project.directory / "factorywager.toml").write_text('[project]\nname = "com.example.large"\n[secrets.KEY]\n')
     for line in ("team init alice", "set KEY --store team", "allow"):

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from harness.brokered import DATABASE, TOKEN, Services
-from harness.platforms.newest_windows_python import write_launchers
 from harness.platforms.windows_broker import WindowsBrokerProject, drop_wine_notices
+from harness.platforms.windows_python import write_launchers
 from harness.platforms.wine import Wine
 
 pytestmark = pytest.mark.long  # Windows starts slowly

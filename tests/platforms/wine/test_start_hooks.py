@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from harness.platforms.newest_windows_python import install_newest_python, write_launchers
 from harness.platforms.windows_node import install_windows_node
+from harness.platforms.windows_python import write_launchers
 from harness.platforms.wine import Wine
 from harness.runner import Result
 
@@ -50,7 +50,7 @@ class User:
     """Works in a plaintext project that has a virtual environment, with a vault in the profile's usual folder."""
 
     def __init__(self, wine: Wine, home: Path) -> None:
-        self._wine, self._python = wine, install_newest_python()
+        self._wine, self._python = wine, wine.python_home / "python.exe"
         root = home / "shop"
         for folder in ("AppData/Local", "bin", "shop/mocks", "shop/.venv/Scripts", "shop/.venv/Lib/site-packages"):
             (home / folder).mkdir(parents=True)

@@ -16,7 +16,6 @@ import pytest
 from packaging.utils import canonicalize_name
 
 from harness.parts import require_from_conda
-from harness.platforms.newest_windows_python import install_newest_python
 from harness.platforms.wine import Wine
 from harness.plugin.crashes import shared
 from harness.workflow import (
@@ -58,7 +57,7 @@ NOT_RUN = {
         "Install the test packages": _AS_ON_MACOS,
         "Download the wheels": _AS_ON_MACOS,
         "Install the command": _AS_ON_MACOS,
-        "Install python-keyring, which the tests compare with": "Wine's Python has it already, and no pip",
+        "Install python-keyring, which the tests compare with": "Wine's Python has it already",
         "Try the demo": "needs PowerShell for Windows; tests/docs/start/test_readme.py types its commands into cmd.exe",
         "Follow the README in Windows PowerShell 5.1": "needs Windows; the script types the same into pwsh",
     },
@@ -84,11 +83,7 @@ def wine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Wine]:
 def runner(job: str, tmp_path: Path, request: pytest.FixtureRequest) -> Runner:
     if job == "macos":
         return create_macos_runner(request.getfixturevalue("darwin_like"), tmp_path)
-    wine = request.getfixturevalue("wine")
-    # Only one of them can create a virtual environment, and only the other has pytest.
-    is_journey = request.node.callspec.params.get("step") == JOURNEY
-    python = install_newest_python() if is_journey else wine.python_home / "python.exe"
-    return create_windows_runner(wine, tmp_path, python)
+    return create_windows_runner(request.getfixturevalue("wine"), tmp_path)
 
 
 @pytest.mark.parametrize("job", JOBS)
@@ -193,8 +188,8 @@ def test_the_locked_packages_have_wheels_for_the_runner(job: str, platform: str,
     locks = set(re.findall(r"requirements/\w+\.txt", _join_commands(job)))
     assert locks
     install = [sys.executable, "-m", "uv", "pip", "install", "--dry-run", "--require-hashes", "--only-binary", ":all:"]
-    for python in JOBS[job]["strategy"]["matrix"]["python"]:
-        for lock in locks:
-            target = ["--target", tmp_path, "--python-platform", platform, "--python-version", python]
-            done = subprocess.run([*install, *target, "-r", ROOT / lock], capture_output=True, text=True, timeout=300)
-            assert done.returncode == 0, done.stderr
+    (python,) = (step["with"]["python-version"] for step in JOBS[job]["steps"] if step.get("id") == "python")
+    target = ["--target", tmp_path, "--python-platform", platform, "--python-version", python]
+    for lock in locks:
+        done = subprocess.run([*install, *target, "-r", ROOT / lock], capture_output=True, text=True, timeout=300)
+        assert done.returncode == 0, done.stderr
