@@ -6,6 +6,8 @@ import importlib.util
 import json
 import re
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 from harness.command_line import CommandLine
@@ -57,6 +59,14 @@ class ContainerProject(CommandLine):
         text += "" if "environment:" in text else "    environment:\n"
         text += "".join(f"      {name}:\n" for name in names.split(", "))
         write(self, {file: text})
+
+
+def set_python_home(engine: Engine) -> None:
+    """The image has Python at its real path, and its library under `sys.base_prefix`, which may be a link."""
+    if Path(sys.base_prefix).resolve() != Path(sys.base_prefix):
+        folder = engine.make_folder()
+        (folder / "Dockerfile").write_text(f"FROM my-app\nENV PYTHONHOME={sys.base_prefix}\n")
+        subprocess.run(["docker", "build", "-t", "my-app", folder], env=engine.env, check=True)
 
 
 def build_image_with_fw(shop: ContainerProject) -> None:

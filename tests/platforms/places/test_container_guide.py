@@ -12,7 +12,7 @@ import pytest
 from harness.engine import Engine, start_engine
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-from .container_project import APP, OFFLINE, RUN, SERVICE, ContainerProject, build_image_with_fw
+from .container_project import APP, OFFLINE, RUN, SERVICE, ContainerProject, build_image_with_fw, set_python_home
 
 pytestmark = [pytest.mark.external, pytest.mark.xdist_group("engine")]
 
@@ -25,6 +25,7 @@ MOUNTING = f"{SERVICE}    volumes: ['.:/app']\n"
 @pytest.fixture(scope="module")
 def engine() -> Iterator[Engine]:
     with start_engine() as running:
+        set_python_home(running)
         yield running
 
 

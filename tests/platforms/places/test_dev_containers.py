@@ -18,7 +18,7 @@ from harness.parts import require
 from harness.shell import Shell
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-from .container_project import APP, SERVICE, ContainerProject, build_image_with_fw
+from .container_project import APP, SERVICE, ContainerProject, build_image_with_fw, set_python_home
 
 pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.xdist_group("engine"), pytest.mark.timeout(900)]
 
@@ -90,6 +90,7 @@ class Workspace(ContainerProject):
 @pytest.fixture(scope="module")
 def engine() -> Iterator[Engine]:
     with start_engine() as running:
+        set_python_home(running)
         folder = running.make_folder()
         # The CLI runs its commands as "root", a name that the engine's image lacks.
         (folder / "passwd").write_text("root:x:0:0::/root:/bin/sh\n")
