@@ -82,7 +82,7 @@ def count_command(arguments: list[str]) -> dict[str, Any]:
     functions: Counter[str] = Counter()
     for entry in profile.getstats():
         code = entry.code
-        if code.co_filename.startswith(OURS):
+        if not isinstance(code, str) and code.co_filename.startswith(OURS):  # a built-in function has only a name
             path = code.co_filename[len(OURS) + 1 :]
             functions[f"{path}:{code.co_firstlineno} {code.co_qualname}"] += entry.callcount
     return {"status": status, "work": dict(_work), "functions": functions}

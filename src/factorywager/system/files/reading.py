@@ -184,9 +184,8 @@ def decode_json(raw: bytes) -> Any:
         ValueError: it is not JSON.
     """
     text = raw.decode()
-    options = SimpleNamespace(
-        strict=True, object_hook=None, object_pairs_hook=None, parse_int=int, parse_float=float, parse_constant=float
-    )
+    hooks = {"object_hook": None, "object_pairs_hook": None, "array_hook": None}
+    options = SimpleNamespace(strict=True, parse_int=int, parse_float=float, parse_constant=float, **hooks)
     with suppress(Exception):  # the interpreter's scanner is private, and `json` reports any mistake
         from _json import make_scanner
 
