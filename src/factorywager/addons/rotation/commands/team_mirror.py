@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import cached_property
 from typing import TYPE_CHECKING, cast
 
 from factorywager.addons.rotation.record import list_unfinished
@@ -18,7 +19,7 @@ from factorywager.model.operation import Verb
 from factorywager.model.ref import describe_own_store
 from factorywager.model.settings import Settings
 from factorywager.project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
-from factorywager.project.team.file import list_team_entries
+from factorywager.project.team.file import TeamFileIndex, list_team_entries
 from factorywager.stores.team.file import STORE
 
 if TYPE_CHECKING:
@@ -58,6 +59,11 @@ class TeamStores:
     def close(self) -> None:
         if self._opened is not None:
             self._opened.close()
+
+    @cached_property
+    def index(self) -> TeamFileIndex:
+        """Read once for all apps, so it is only good for the names of the files."""
+        return TeamFileIndex("")
 
     def view_team(self) -> Session:
         """Return the command's session, with the team file as its store."""
@@ -135,7 +141,8 @@ class TeamMirror:
         yield from self._record_copy(copies, pair)
         if not self._in_team:
             label = label_secret(self._session, ref)
-            self._session.output.note(f"Also updated {label} in {copies.name_file(pair)}; commit it.")
+            file = self._stores.index.name_file(pair.team.service)
+            self._session.output.note(f"Also updated {label} in {file}; commit it.")
 
     def _warn_of_own_value(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
         """Say that the user's value hides the new one. `Session.finish_changes` covers only the selected profile."""
