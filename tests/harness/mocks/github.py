@@ -143,7 +143,8 @@ class GitHubApps(WebServer):
         """The answer to an app that does not sign in as GitHub's documentation says; ``None`` if it does."""
         options = {"verify_exp": False, "verify_iat": False, "require": ["iat", "exp", "iss"]}
         try:
-            claims = jwt.decode(token, key_of(0).public_key(), algorithms=["RS256"], options=options)
+            key = jwt.Key.load(key_of(0).public_key(), "RS256")
+            claims = jwt.decode(token, key, algorithms=["RS256"], options=options)
         except jwt.InvalidTokenError:
             return 401, _error("A JSON web token could not be decoded")
         now = self._now()
