@@ -35,6 +35,18 @@ def _run(*argv: str) -> None:
     assert done.returncode == 0, f"{argv}\n{done.stdout}\n{done.stderr}"
 
 
+@pytest.mark.parametrize(
+    "path",
+    [
+        "hatch_build.py",
+        "src/factorywager/model/build.py",
+        "src/factorywager/addons/integrations/start_hooks/factorywager_start.py",
+    ],
+)
+def test_what_an_older_python_runs_has_its_syntax(path: str) -> None:
+    assert ast.parse((ROOT / path).read_bytes(), feature_version=(3, 10)).body
+
+
 @pytest.mark.external
 def test_ruff_finds_nothing() -> None:
     _run("ruff", "check", "--quiet", ".")

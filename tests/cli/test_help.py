@@ -29,6 +29,13 @@ def test_help_of_every_command_fits_the_terminal_width(columns: int, monkeypatch
     assert [line for line in lines if " " in line and line not in commands] == []
 
 
+def test_argparse_does_not_colour_the_help(monkeypatch: pytest.MonkeyPatch, capfd) -> None:
+    monkeypatch.setenv("FORCE_COLOR", "0")  # argparse takes any value for a yes
+    monkeypatch.setenv("TERM", "xterm")
+    assert main(["get", "--help"]) == 0
+    assert "\x1b" not in capfd.readouterr().out
+
+
 def _list_shown_commands(name: str) -> list[str]:
     return [format_example(name), *re.findall(r"^    (\S.*)", load(name).__doc__, re.M)]
 

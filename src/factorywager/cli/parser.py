@@ -38,6 +38,7 @@ def build_parser(
         description=description,
         allow_abbrev=False,
         add_help=False,
+        color=False,  # argparse would ignore `--color`
         formatter_class=_Formatter,
     )
     add_options(result, options_class, has_common=has_common)

@@ -1,6 +1,7 @@
 """`Build`: which commit an installation comes from, and whether it has the native client.
 
-``hatch_build.py`` runs this file by its path, so it imports only the standard library.
+``hatch_build.py`` runs this file by its path, so it imports only the standard library. An installer does that before
+it checks the version of Python, so an old one must be able to run it too.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ def find_build(package: str, run_git: RunGit) -> Build:
     except FileNotFoundError:
         sources = os.path.dirname(os.path.realpath(package))
         return inspect_checkout(os.path.dirname(sources), run_git) if os.path.basename(sources) == "src" else Build()
-    except OSError, ValueError, KeyError, TypeError:
+    except (OSError, ValueError, KeyError, TypeError):
         return Build()
 
 

@@ -69,9 +69,12 @@ _MAKERS: dict[str, Callable[[Path], object]] = {
     "deb": _deb,
     "lzma alone": _lzma_alone,
     "zlib": lambda path: path.write_bytes(zlib.compress(_TEXT)),
-    "zst behind a skippable frame": lambda path: path.write_bytes(
-        b"\x53\x2a\x4d\x18\4\0\0\0abcd" + zstd.compress(_TEXT)
-    ),
+    **{
+        f"zst behind the skippable frame {byte:x}": lambda path, byte=byte: path.write_bytes(
+            bytes([byte]) + b"\x2a\x4d\x18\4\0\0\0abcd" + zstd.compress(_TEXT)
+        )
+        for byte in (0x50, 0x52, 0x53, 0x5D)
+    },
     "a zip behind a program": lambda path: _zip(path, before=b"#!/bin/sh\nexec unzip $0\n" + b"#" * 5000),
     "an extension of Chromium": lambda path: _zip(path, before=b"Cr24\3\0\0\0\4\0\0\0abcd"),
     "bzip2 in a zip": lambda path: _zip(path, zipfile.ZIP_BZIP2),

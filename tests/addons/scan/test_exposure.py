@@ -35,6 +35,18 @@ def test_file_exposure_depends_on_the_permissions_of_every_parent_folder(folder:
         place.rmdir()
 
 
+@pytest.mark.linux("paths of 3,000 characters")
+def test_exposure_of_a_file_in_a_very_deep_folder(tmp_path: Path) -> None:
+    folder = tmp_path
+    for _ in range(1100):
+        folder /= "d"
+        folder.mkdir()
+    (folder / "f").touch()
+    (folder / "f").chmod(0o644)
+    tmp_path.chmod(0o700)
+    assert add_exposure([_found("file", f"{folder}/f")])[0].exposure == "own"
+
+
 def test_command_line_is_exposed_to_all_users_but_the_environment_is_not() -> None:
     """proc(5): not what it has in its environment."""
     found = add_exposure(

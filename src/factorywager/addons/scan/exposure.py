@@ -87,7 +87,12 @@ class _PermissionCache:
         return Exposure.USERS if is_open else Exposure.OWN
 
     def _is_passable(self, folder: str) -> bool:
-        if folder not in self._folders:
-            mode = os.stat(folder).st_mode
-            self._folders[folder] = bool(mode & stat.S_IXOTH) and self._is_passable(os.path.dirname(folder))
-        return self._folders[folder]
+        unknown = []
+        while folder not in self._folders:
+            unknown.append(folder)
+            folder = os.path.dirname(folder)
+
+        is_passable = self._folders[folder]
+        for below in reversed(unknown):
+            is_passable = self._folders[below] = is_passable and bool(os.stat(below).st_mode & stat.S_IXOTH)
+        return is_passable

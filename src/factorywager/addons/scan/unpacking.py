@@ -37,6 +37,10 @@ class LimitReached(Exception):  # noqa: N818 - not an error: a bomb, or just a l
 
 # --- kinds ----------------------------------------------------------------------------------------
 
+# They may be before the first frame of zstd (RFC 8878, 3.1.2), as in every file from pzstd.
+_SKIPPABLE_FRAMES: Final = tuple(bytes((byte, 0x2A, 0x4D, 0x18)) for byte in range(0x50, 0x60))
+_SHARED_BYTES: Final = b"PR]"  # zip, rar and lzma start with these too
+
 # The first bytes of each kind of archive, by the very first: for almost every file that one decides.
 _MAGIC: Final = {
     0x43: ("zip", (b"Cr24",)),  # extensions of Chromium
@@ -59,11 +63,13 @@ _MAGIC: Final = {
     0x68: ("squashfs", (b"hsqs",)),
     0x89: ("lzop", (b"\x89LZO\0\r\n\x1a\n",)),
     0x6D: ("mozLz4", (b"mozLz40\0",)),  # Firefox's sessions and settings
-    # skippable frames may be before the first one (RFC 8878, 3.1.2)
-    **{byte: ("zst", (bytes((byte, 0x2A, 0x4D, 0x18)),)) for byte in range(0x51, 0x60) if byte not in (0x52, 0x5D)},
+    **{frame[0]: ("zst", (frame,)) for frame in _SKIPPABLE_FRAMES if frame[0] not in _SHARED_BYTES},
 }
 # Others that begin with the same byte as one of these.
-_OTHERS: Final = ((b"PACK\0\0\0", "pack"), (b"PGDMP\1", "postgresql"), (b"REDIS0", "redis"), (b"VALKEY0", "redis"))
+_OTHERS: Final = (
+    *((b"PACK\0\0\0", "pack"), (b"PGDMP\1", "postgresql"), (b"REDIS0", "redis"), (b"VALKEY0", "redis")),
+    *((frame, "zst") for frame in _SKIPPABLE_FRAMES if frame[0] in _SHARED_BYTES),
+)
 _TAR_AT: Final = 257  # POSIX.1-2001 ustar: where "ustar" stands in the first header
 # Looking for these kinds in git takes time.
 UNSUPPORTED_KINDS: Final = ("lz4", "lzip", "lzop", "mozLz4", "rpm", "cabinet", "squashfs")

@@ -115,6 +115,10 @@ class FileLink:
         PlatformError: the system does not support memory files.
     """
 
+    _path: str
+    _files: MemoryFiles
+    _held: int
+
     def __init__(self, path: str) -> None:
         if sys.platform != "linux":
             raise PlatformError(
