@@ -8,7 +8,7 @@ from pathlib import Path
 from ..parts import require
 from .windows_python import kept, run
 
-VERSION = "20"
+VERSION = "22"  # the newest that conda-forge has for Windows
 
 
 def install_windows_node() -> Path:
