@@ -90,7 +90,11 @@ class DarwinLike:
         folders = env.get("PATH", os.environ["PATH"]).split(os.pathsep)
         real = str(Path(sys.executable).parent)
         folders.insert(folders.index(real) if real in folders else 0, str(self.bin))
-        return {**env, "PATH": os.pathsep.join(folders)}
+        environment = {**env, "PATH": os.pathsep.join(folders)}
+        if node := shutil.which("node", path=environment["PATH"]):
+            # conda-forge's Node finds its libraries through $ORIGIN, which the loader otherwise reads from /proc.
+            environment["LD_ORIGIN_PATH"] = str(Path(node).resolve().parent)
+        return environment
 
     def build_prefix(self, directory: Path) -> list[str]:
         """The arguments that go before a command to run it in this file system."""
