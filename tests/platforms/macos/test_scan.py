@@ -72,8 +72,8 @@ def test_scan_fails_for_an_explicit_linux_only_place(place: str, mac: Mac) -> No
     assert f"cannot search {place}: not available on this system" in done.stderr
 
 
-def test_scan_accepts_the_full_places_list_of_earlier_releases(mac: Mac) -> None:
-    assert mac("fw", "scan", "--places", "git,archive,history,editor,log,process,journal", ".").returncode == 0
+def test_scan_of_all_places_leaves_out_the_linux_only_ones(mac: Mac) -> None:
+    assert mac("fw", "scan", "--places", "all", ".").returncode == 0
 
 
 def test_scan_lists_folders_that_macos_blocks_and_suggests_full_disk_access(mac: Mac, tmp_path: Path) -> None:

@@ -138,7 +138,7 @@ def test_import_in_a_dev_container_leaves_the_secrets_unless_the_vault_is_on_a_v
     user.check(user.format_exec(f"echo API_TOKEN={SECRET} >.env"))
     with closing(Shell(user.env, user.directory)) as shell:
         line = "docker exec -it -w /app $(docker ps -lq) python -m factorywager import"
-        assert "would delete the vault" in shell.type(line).text
+        assert "would delete the vault" in " ".join(shell.type(line).text.split())
     assert SECRET in user.check(user.format_exec("cat .env"))
 
     fw = "FACTORYWAGER_HOME=/data/vault python -m factorywager"
