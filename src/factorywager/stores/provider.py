@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from importlib import import_module
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol, cast
 
 from factorywager.errors import UnavailableError
 
@@ -97,14 +97,13 @@ class BuiltInProvider:
             return self._store(settings)
         module, _, name = self._store.partition(":")
         factory = getattr(import_module(f".{module}", __package__), name)
-        store: Store
         if module == "registry":
             store = factory(settings)
         elif self.placed:
             store = factory(find_store_address(self.name, settings))
         else:
             store = factory()
-        return store
+        return cast("Store", store)
 
     def with_factory(self, factory: Callable[[Settings], Store]) -> BuiltInProvider:
         """Return a copy of this provider that opens its store with ``factory``."""
