@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from contrib.index import PACKAGE, Index
 from formats.postgres_double import PostgresDouble
-from harness.parts import require
+from harness.parts import node_home, require
 from harness.servers.git_server import GitServer, basic
 from harness.servers.guarded_server import GuardedServer
 from harness.writers import pnpm
@@ -126,7 +126,7 @@ class Home:
         server = self._serve("pnpm")
         host = f"127.0.0.1:{server.port}"
         self._place.write(".npmrc", f"registry={server.url}/\n//{host}/:_authToken={secret('npm')}\n")
-        npm = str(Path(sys.executable).with_name("npm"))
+        npm = str(node_home() / "bin/npm")
         self._sends(server, "npm", ["factorywager", "run", "--", npm, "whoami"], f"Bearer {secret('npm')}")
         self._sends(server, "pnpm", [pnpm(), "whoami"], f"Bearer {secret('npm')}")
 

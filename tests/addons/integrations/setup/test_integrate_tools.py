@@ -14,7 +14,7 @@ import pytest
 
 from contrib.index import Index
 from harness.pages.helper_matrix import Matrix
-from harness.parts import require
+from harness.parts import node_home, require
 from harness.servers.guarded_server import GuardedServer
 
 from .conftest import Helpers
@@ -142,7 +142,7 @@ def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matr
     try:
         place.write("npmrc", f"registry={server.url}/\n//127.0.0.1:{server.port}/:_authToken=made-up-token\n")
         before = texts_of(place)
-        npm = [str(Path(sys.executable).with_name("npm")), "whoami"]
+        npm = [str(node_home() / "bin/npm"), "whoami"]
         assert "fw run npm" in place.fw("integrate npm").output
         assert "made-up-token" not in (place.home / "npmrc").read_text()
         place.run(npm, npm_config_cache=str(place.home / "cache"))

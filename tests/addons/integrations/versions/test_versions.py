@@ -6,7 +6,6 @@ README.md beside this file.
 
 from __future__ import annotations
 
-import shutil
 import sys
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -22,7 +21,7 @@ from addons.integrations.setup.integrating import prepared
 from addons.integrations.setup.programs import Place, kubectl_path
 from harness.command_line import CommandLine
 from harness.pages.helper_matrix import Matrix
-from harness.parts import require
+from harness.parts import node_home, require
 from harness.writers import pnpm
 
 from . import trials
@@ -59,7 +58,7 @@ _SERVED = ("the vault is locked", "not found in the vault", "")  # by `env-file`
 
 def _npms() -> list[Copy]:
     first, last = [[of_node(f"npm-{number}", "bin/npm-cli.js") for number in some] for some in ((8, 9, 10), (12,))]
-    return [*first, installed(_here("npm")), *last]
+    return [*first, installed(node_home() / "bin/npm"), *last]
 
 
 def _pnpms() -> list[Copy]:
@@ -193,8 +192,7 @@ def _place(directory: Path) -> Place:
     command.env |= {"HOME": f"{directory}/home", "FACTORYWAGER_HOME": f"{directory}/store"}
     helpers = Helpers(command, directory / "bin")
     place = prepared(helpers, directory)
-    (node,) = require("node")
-    (helpers.path / "node").symlink_to(shutil.which("node", path=Path(sys.executable).parent) or node)
+    (helpers.path / "node").symlink_to(node_home() / "bin/node")
     return place
 
 
