@@ -15,7 +15,7 @@ import pytest
 
 from harness.loaders import MODULES
 from harness.pages.journey import README, follow
-from harness.parts import require
+from harness.parts import node_home, require
 from harness.platforms.windows_python import PLATFORM
 from harness.release import copy_project
 from harness.shell import Question
@@ -153,11 +153,10 @@ def test_readme_install_section_installs_fw_imports_secrets_and_runs_the_app(
     home, tools = tmp_path / "ada", Path(sys.executable).parent
     projects.node(home / "shop")
     copy_project(home / "clone")
-    for program in ("uv", "npm", "node"):  # not their folder, which has another `fw`
-        projects.write_program(home, program, f'exec "{tools / program}" "$@"')
+    projects.write_program(home, "uv", f'exec "{tools / "uv"}" "$@"')  # not its folder, which has another `fw`
     index = {name: value for name, value in os.environ.items() if re.match("(?i)UV_|SSL_|.*_PROXY$", name)}
     index["UV_NO_PROGRESS"] = "1"  # the harness is slow to erase a progress bar
-    path = f"{home}/.local/bin:{home}/bin:{os.defpath}"
+    path = f"{home}/.local/bin:{home}/bin:{node_home()}/bin:{os.defpath}"
     shell = machine("ada", "clone", **index | {"PATH": path, "PYTHONPATH": "", "UV_PYTHON": sys.executable})
     installing, importing, running = list_commands("Install")
     type_line(shell, installing)

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from packaging.utils import canonicalize_name
 
-from harness.parts import require_from_conda
+from harness.parts import node_home, require_from_conda
 from harness.platforms.wine import Wine
 from harness.plugin.crashes import shared
 from harness.workflow import (
@@ -174,7 +174,7 @@ def test_the_installation_steps_pass_on_linux(tmp_path: Path) -> None:
         runner.run_step(step)
     installed = Path((tmp_path / "path").read_text().strip())
     assert (installed / "fw").exists()
-    path = f"{installed}:{Path(sys.executable).parent}:{os.defpath}"  # the second has npm
+    path = f"{installed}:{node_home()}/bin:{os.defpath}"
     done = run_journey("bash", {"HOME": str(tmp_path), "PATH": path})
     assert done.returncode == 0, done.stdout
 
