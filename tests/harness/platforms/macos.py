@@ -57,6 +57,7 @@ def imitate_darwin() -> None:
     for module, names in MISSING.items():
         for name in names.split():
             vars(module).pop(name, None)
+    os.process_cpu_count = os.cpu_count  # as `os` defines it without sched_getaffinity
     control = fcntl.fcntl
     fcntl.F_FULLFSYNC = F_FULLFSYNC
     fcntl.fcntl = lambda file, command, *argument: (
