@@ -29,13 +29,6 @@ def get(url, name='GITHUB_TOKEN'):
     except urllib.error.URLError as error: return [None, str(error.reason)]
 def say(*values): print(json.dumps(values), flush=True)
 """
-# Through a tunnel, the client sees the test server's own certificate, which has no key identifiers.
-_NOT_STRICT = """\
-import ssl
-context = ssl.create_default_context()
-context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-urllib.request.install_opener(urllib.request.build_opener(urllib.request.HTTPSHandler(context=context)))
-"""
 ADA = [200, '{"login": "ada"}']
 
 
@@ -108,7 +101,7 @@ def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop:
     urls = [listed.url, plain.url, unlisted.url, f"https://127.0.0.1:{closed}"]
     try:
         shop.extend(f'[agents]\nothers = "refuse"\nhosts = ["127.0.0.1:{listed.port}", "127.0.0.1:{closed}"]\n')
-        tunneled, direct, rejected, unreachable = _said(shop, f"{_NOT_STRICT}say(*map(get, {urls!r}))")
+        tunneled, direct, rejected, unreachable = _said(shop, f"say(*map(get, {urls!r}))")
     finally:
         for server in (listed, unlisted, plain):
             server.stop()

@@ -180,7 +180,7 @@ def test_fw_run_gives_npm_its_token_in_nested_scripts_and_npm_config_set_still_w
         file = place.write("npmrc", f"//127.0.0.1:{server.port}/:_authToken=made-up-token\n")
         shared = place.write("etc/npmrc", f"registry={server.url}/\n")
         place.write("package.json", '{"scripts": {"who": "npm whoami"}}')
-        node = Path(sys.executable).parent
+        node = node_home() / "bin"
         (place.helpers.path / "node").symlink_to(node / "node")
         (place.helpers.path / "npm").write_text(f'#!/bin/sh\n{node}/npm "$@"\n')
         (place.helpers.path / "npm").chmod(0o755)

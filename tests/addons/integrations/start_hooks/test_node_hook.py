@@ -75,7 +75,7 @@ def shared_user(tmp_path_factory):
     return user
 
 
-@pytest.fixture(params=["node20", "node22", "node24"])
+@pytest.fixture(params=["node20", "node22", "node24", "node26"])
 def each_node(request, shared_user, monkeypatch):
     monkeypatch.setitem(shared_user.env, "PATH", f"{install_programs(request.param)}:{shared_user.env['PATH']}")
     return shared_user
