@@ -65,7 +65,7 @@ def _python(source: str, setting: str = "", fix: tuple[str, str] = ("", "")) -> 
 
 def _node(source: str, kind: str = "commonjs") -> Client:
     """It must succeed on every version."""
-    return Client(f"for n in 20 22 24; do node$n --input-type={kind} < client || exit; done", source)
+    return Client(f"for n in 20 22 24 26; do node$n --input-type={kind} < client || exit; done", source)
 
 
 _FETCH: Final = f"if (!(await fetch('{_URL}', {{headers: {{authorization: process.env.TOKEN}}}})).ok) process.exit(1)"
@@ -206,7 +206,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Project]:
         machine.directory = machine.home / "shop"
         programs = machine.directory / "bin"
         programs.mkdir(parents=True)
-        nodes = {version: install_programs(f"node{version}") for version in (20, 22, 24)}
+        nodes = {version: install_programs(f"node{version}") for version in (20, 22, 24, 26)}
         for version, directory in nodes.items():
             (programs / f"node{version}").symlink_to(directory / "node")
         (machine.directory / "node_modules").symlink_to(SDKS)
@@ -296,7 +296,7 @@ def other_host(project: Project) -> None:
 
 
 @pytest.mark.usefixtures("other_host")
-@pytest.mark.parametrize("node", ["node20", "node22", "node24"])
+@pytest.mark.parametrize("node", ["node20", "node22", "node24", "node26"])
 def test_node_preload_script_keeps_http_agents_working_and_lets_node_exit(node: str, project: Project) -> None:
     words = ("fw", "run", "--broker", "--", node, "--input-type=module")
     project.machine.check(*words, stdin=_AGENTS.encode(), env={"NODE_OPTIONS": "--no-deprecation"})
