@@ -13,7 +13,7 @@ PROGRAM = Path(__file__).parents[1] / "harness" / "peers" / "compose" / "compose
 
 # as `.ci/prepare` has it; the wheel is marked for one Python, and holds none of it but a starter
 INSTALL = (
-    ".venv/bin/pip install --no-deps --only-binary :all: --platform manylinux_2_35_x86_64 --python-version 3.15 "
+    ".venv/bin/pip install --no-deps --only-binary :all: --platform manylinux_2_35_x86_64 --python-version 3.11 "
     "--target tests/harness/peers/compose compose-go==2.22.0"
 )
 
