@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import re
+import shutil
+import venv
 
 import pytest
 
-from .server_clone import DEV_SESSION, LIVE_KEY, LIVE_SESSION, PRODUCTION, SHOW, clone, share_project
+from .server_clone import DEV_KEY, DEV_SESSION, LIVE_KEY, LIVE_SESSION, PRODUCTION, SHOW, clone, share_project
 from .team_offer import send
 
 pytestmark = pytest.mark.external
 
 EXEMPTION = "on a server, use `--profile NAME` instead"  # there are two deployments
+APP = ".venv/bin/python app.py"
 RENAMED = {"production": "profiles.dev", "eu": "profiles.e2e"}
 
 
@@ -62,3 +65,46 @@ def test_a_member_shares_the_value_that_a_server_lacks(author):
     author.fw(share)
     send(author, server)
     assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+
+
+def add_python_hook(user):
+    venv.create(user.directory / ".venv", symlinks=True)
+    (user.directory / "app.py").write_text("import os; print(os.getenv('API_KEY'), os.getenv('SESSION_SECRET'))")
+    user.fw("integrate python")
+
+
+@pytest.mark.parametrize("has_example", [True, False])
+def test_the_python_hook_gives_a_server_no_development_secret(author, has_example):
+    if not has_example:
+        (author.directory / ".env.example").unlink()
+    server = clone(author)
+    add_python_hook(server)
+    assert server.shell(f"FACTORYWAGER_PROFILE=production {APP}").split() == [LIVE_KEY, "None"]
+    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
+    assert server.shell(APP).split() == [DEV_KEY, DEV_SESSION]
+
+    server.fw("setup")
+    assert server.shell(f"FACTORYWAGER_PROFILE=production {APP}").split() == [LIVE_KEY, DEV_SESSION]
+
+
+def test_tests_keep_their_default_in_a_clone_that_has_only_the_python_hook(author):
+    (author.directory / "conftest.py").write_text('import os\nos.environ.setdefault("SESSION_SECRET", "for-tests")\n')
+    user = clone(author)
+    add_python_hook(user)
+    shutil.copy(user.directory / "app.py", user.directory / "pytest.py")
+    assert user.shell(".venv/bin/python -m pytest").split() == [DEV_KEY, "None"]
+
+
+def test_the_start_hooks_hints_lead_a_server_to_its_profile(author):
+    author.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    author.fw(f"team push SESSION_SECRET {PRODUCTION}")
+    server = clone(author)
+    advice = "run `fw setup` (on a server, `fw setup --profile NAME`)"
+    (server.directory / "package.json").write_text("{}")
+    assert advice in server.fw("integrate node").unwrapped
+    assert advice in server.fw("check").unwrapped
+    assert advice in server.fw("run --changes -- node app.js", status=None).unwrapped  # its status is the hooks' own
+
+    server.fw(f"setup {PRODUCTION}")
+    assert LIVE_SESSION in server.fw(f"run {PRODUCTION} --changes -- node app.js").text
+    server.fw("get SESSION_SECRET --profile eu", status=3)

@@ -12,7 +12,7 @@ from factorywager.project.dotenv.syntax.loaders import PYTHON
 from factorywager.project.hints import HintBuilder, format_project_command
 from factorywager.project.location import MANIFEST_NAME
 from factorywager.project.main_worktree import find_in_main_worktree
-from factorywager.project.start_hooks.checkouts import is_own_project
+from factorywager.project.start_hooks.checkouts import advise_setup, is_own_project
 from factorywager.project.start_hooks.node_hook import has_node_package, is_node_hook_broken
 from factorywager.project.start_hooks.python_hooks import (
     find_environment,
@@ -65,7 +65,7 @@ def list_project_problems(project: Project) -> Iterator[tuple[str, str]]:
     if not is_own_project(project):
         yield (
             "the start hooks load nothing here, because this checkout is new or its service has changed",
-            "review factorywager.toml, then run `fw setup`",
+            f"review factorywager.toml, then {advise_setup(project)}",
         )
 
     hooks = list_python_hooks(project.root)

@@ -4,8 +4,9 @@
 expired.  The records mirror the folders' paths: ``folders/home+/alice+/shop+/service``.  A record is three lines (the
 format version, the service, and the CRC-32 of both), written twice in case one copy is damaged.
 
-``set-up/`` has records of the same kind for the other folders in which the user has run `setup` or `import`. Only the
-start hooks read them. They do not count a record that was written under `fw agent run`, which has one more line.
+``set-up/`` has records of the same kind for the other folders in which the user has run `setup`, `import` or
+`integrate python`. They let the start hooks work, also on a server, and give no profile development's secrets. The
+hooks do not count a record that was written under `fw agent run`, which has one more line.
 """
 
 from __future__ import annotations

@@ -80,6 +80,7 @@ def format_addition(session: Session, code: NodeOptionsCode, notes: list[str]) -
 
 def _mention_setup(session: Session) -> None:
     """Say once for each Node project that its checkout is not on record."""
+    from factorywager.project.start_hooks.checkouts import advise_setup
     from factorywager.project.start_hooks.node_hook import has_node_package
 
     try:
@@ -89,6 +90,6 @@ def _mention_setup(session: Session) -> None:
     if not has_node_package(project):
         return
     root = shorten_path(project.root)
-    text = f"Node programs in {root} get no secrets until you review its manifest and run `fw setup`"
+    text = f"Node programs in {root} get no secrets until you review its manifest and {advise_setup(project)}"
     if is_new_notice(text, mark_seen=not session.output.quiet):
         session.output.warning(text)

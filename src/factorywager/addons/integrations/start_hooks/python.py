@@ -18,9 +18,9 @@ from factorywager.flow.request import Deadline
 from factorywager.model.home import start_hooks_directory
 from factorywager.model.paths import format_path, get_current_directory, identify_path
 from factorywager.model.settings import PROFILE, is_behind_broker
-from factorywager.project.folder_services import find_folder_service, plan_service_record
+from factorywager.project.folder_services import find_folder_service
 from factorywager.project.location import is_within
-from factorywager.project.start_hooks.checkouts import is_own_project
+from factorywager.project.start_hooks.checkouts import advise_setup, is_own_project, plan_checkout_record
 from factorywager.project.start_hooks.python_hooks import (
     MODULE,
     PythonHook,
@@ -95,7 +95,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
         return HookChange([], [f"The hook is already set up in {shown}."])
     result = f"Programs that {shown} runs in this project now get its secrets."
     exceptions = "Installers, `python -c`, `python < FILE` and the interactive prompt do not."
-    return HookChange(changed, [result, exceptions, "If you create the environment again, run `fw setup`."])
+    return HookChange(changed, [result, exceptions, f"If you create the environment again, {advise_setup(project)}."])
 
 
 def update_hooks() -> None:
@@ -251,10 +251,13 @@ def _record_checkout(project: Project, *, dry_run: bool) -> bool:
     if is_own_project(project):
         return False
     if is_behind_broker():
-        raise AccessDeniedError("this checkout is not set up", hint="ask the user to review it and run `fw setup`")
+        raise AccessDeniedError(
+            "this checkout is not set up", hint=f"ask the user to review it and {advise_setup(project)}"
+        )
 
     if find_folder_service(project.directory, above=False, own=True) is None:
-        change = plan_service_record(project.directory, project.manifest.service)
+        # Only for the hooks: with an import's record, a server would count as a developer's checkout.
+        change = plan_checkout_record(project.directory, project.manifest.service)
         if dry_run:
             return True
         if change is not None:
