@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from .dotenv_readers import package
@@ -77,6 +79,17 @@ def test_check_names_a_task_that_came_after_the_import(shop: ImportProject):
     shop.fw("import")
     write(shop, {"vite.config.ts": f"export default {{ run: {{ tasks: {{ gen: '{GEN}' }} }} }}"})
     assert "API_TOKEN: a task that Vite+ caches" in shop.fw("check").unwrapped
+
+
+@pytest.mark.parametrize("is_task", [True, False])
+def test_check_accepts_a_tasks_env_file_if_the_manifest_has_only_vite(shop: ImportProject, is_task):
+    """1.8.5 wrote such a manifest. `fw run` serves the task, but not a package script without one."""
+    _write_project(shop, f"tasks: {{ gen: {{ command: '{GEN}', cache: false }} }}" if is_task else "")
+    scripts = {} if is_task else {"gen": GEN}
+    write(shop, {"package.json": package("vite-plus", **scripts), "seed.mjs": "", ".env.test": "API_TOKEN=test\n"})
+    shop.fw("import")
+    write(shop, {"factorywager.toml": re.sub("loaders = .*", 'loaders = ["vite"]', read(shop, "factorywager.toml"))})
+    assert ("does not get API_TOKEN" in shop.fw("check").unwrapped) is not is_task
 
 
 @pytest.mark.posix("a script as a program")

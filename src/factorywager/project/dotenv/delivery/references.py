@@ -16,7 +16,7 @@ from factorywager.project.dotenv.forms import (
     list_needing_preload,
 )
 from factorywager.project.dotenv.grouping import VariableWarning
-from factorywager.project.dotenv.preload import is_loaded_by_node
+from factorywager.project.dotenv.preload import may_node_load
 from factorywager.project.dotenv.syntax.loaders import LOADERS, TURBO
 
 if TYPE_CHECKING:
@@ -92,7 +92,7 @@ class ReferenceVariables:
         encoded_value = encode_value(loaders, value, preload=bool(loaders_to_preload))
         if encoded_value is None and name in plain and keeps_dollar(layout, name, value):
             encoded_value = ""  # the plain variable wins over the line
-        if not relies_on_plain and self._may_node_load(layout, file):
+        if not relies_on_plain and may_node_load(layout, file, request.argv):
             can_preload = encode_value([*loaders, LOADERS["node"]], value, preload=True) is not None
             loaders_to_preload.append(LOADERS["node"]._replace(preloadable=can_preload))
 
@@ -105,15 +105,6 @@ class ReferenceVariables:
         self._variables[reference_variable] = encoded_value
         if encoded_value != value:
             self._secrets_to_mask.append((name, encoded_value))
-
-    def _may_node_load(self, layout: DotenvLayout, file: DotenvFile) -> bool:
-        """Whether the command has ``node --env-file`` for a file, or may start a task of Vite+ that has."""
-        argv = self._request.argv
-        if is_loaded_by_node(file.path, argv):
-            return True
-        if LOADERS["node"] in layout.loaders or LOADERS["vite"] not in layout.loaders:
-            return False
-        return is_loaded_by_node(file.path, layout.nearby.list_env_file_tasks(argv))
 
     def _warn_if_unexpanded(
         self, layout: DotenvLayout, file: DotenvFile, name: str, loaders_to_preload: Sequence[DotenvLoader]
