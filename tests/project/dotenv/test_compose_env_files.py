@@ -35,6 +35,37 @@ def test_a_secret_does_not_override_the_line_of_composes_env_file(shop: Checkout
     assert delivered.messages == []
 
 
+_UP = "docker compose --env-file conf/vars up"
+
+
+@pytest.mark.parametrize(
+    ("command", "text", "is_passed"),
+    [
+        ("make live", f"live: pull\n\t@echo Starting\n\t{_UP}\npull:\n\t{_UP} --no-start", False),
+        ("make live", f"dev:\n\tdocker compose --env-file .env up\nlive:\n\t{_UP}", False),
+        ("make live", "live:\n\tcd conf && docker compose --env-file vars up", False),
+        ("make dev", f"dev:\n\tdocker compose up\nlive:\n\t{_UP}", True),
+        ("make live", f"live:\n\t{_UP}\n\tdocker compose up", True),
+        ("make live", f"live:\n\t{_UP}\n\tnode migrate.js", True),
+        ("make live", f"live: migrate\n\t{_UP}", True),
+        ("make live", f"include .env\nexport\nlive:\n\t{_UP}", True),
+        ("make live", f"live:\n\t{_UP} $(KEY)", True),
+        ("make live", f"live:\n\tpipenv run {_UP}", True),
+        ("sh live.sh", "set -eu\n# Start it.\ndocker compose \\\n  --env-file conf/vars up", False),
+        ("./live.sh --env-file conf/vars up", '#!/bin/sh\nexec docker compose "$@"', False),
+        ("npm run live", _UP, False),
+        ("./live.sh", f"#!/usr/bin/env python\n{_UP}", True),
+        ("sh live.sh", f"set -a\n. ./.env\n{_UP}", True),
+        ("sh live.sh", f'cd "$(dirname "$0")"\n{_UP}', True),
+        ("sh live.sh", f"echo PORT=3 > conf/vars\n{_UP}", True),
+    ],
+)
+def test_composes_env_file_wins_in_a_recipe_or_script_that_runs_only_compose(shop: Checkout, command, text, is_passed):
+    files = {"Makefile" if command.startswith("make") else "live.sh": text}
+    shop.add({**COMMENT, **_OTHER, **files, "package.json": '{"scripts": {"live": "sh live.sh"}}'}, "compose")
+    assert ("KEY" in shop.deliver(command).variables) == is_passed
+
+
 def test_a_setting_does_not_override_the_env_file_of_a_package_script(shop: Checkout) -> None:
     package = '{"scripts": {"live": "docker compose --env-file conf/vars up"}}'
     shop.add({".env": "PORT=1", **_OTHER, "package.json": package}, "compose")

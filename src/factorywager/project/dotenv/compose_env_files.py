@@ -6,7 +6,8 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from factorywager.project.survey.scripts.command_steps import find_certain_step
+from factorywager.project.survey.scripts.command_steps import Step, find_certain_step
+from factorywager.project.survey.tasks.literal_steps import list_literal_steps
 
 from .values import list_used_variables, name_script_reader
 
@@ -26,9 +27,20 @@ def list_replaced_variables(layout: DotenvLayout, argv: Sequence[str], environme
     if name_script_reader(layout, environment):
         return set()
 
+    # Bun and launchers such as `pipenv run` may load .env first.
+    step = find_certain_step(argv)
+    if step is None or "run" in step.launchers or os.path.basename(argv[0]).startswith("bun"):
+        return set()
+
+    # All steps share the environment, so none of them may need the stored value.
+    replaced = [_list_set_variables(layout, inner, environment) for inner in list_literal_steps(step) or [step]]
+    return set.intersection(*replaced)
+
+
+def _list_set_variables(layout: DotenvLayout, step: Step, environment: Mapping[str, str]) -> set[str]:
     own_paths = [file.real_path for file in layout.imported if file.mode is None]
-    names = set()
-    for file in filter(None, map(layout.read_file, _list_env_files(argv, environment))):
+    names: set[str] = set()
+    for file in filter(None, map(layout.read_file, _list_env_files(step, environment))):
         for name, line in file.lines.items():
             names.discard(name)  # the last file wins
             # Such a line needs the variable, as does `API_KEY=${API_KEY}`.
@@ -38,12 +50,7 @@ def list_replaced_variables(layout: DotenvLayout, argv: Sequence[str], environme
     return names
 
 
-def _list_env_files(argv: Sequence[str], environment: Mapping[str, str]) -> list[str]:
-    step = find_certain_step(argv)
-    # Bun and launchers such as `pipenv run` may load .env first.
-    if step is None or "run" in step.launchers or os.path.basename(argv[0]).startswith("bun"):
-        return []
-
+def _list_env_files(step: Step, environment: Mapping[str, str]) -> list[str]:
     program, *arguments = step.words
     if program in ("docker", "podman") and "compose" in arguments:
         arguments = arguments[arguments.index("compose") + 1 :]
