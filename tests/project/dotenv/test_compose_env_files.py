@@ -72,6 +72,19 @@ def test_a_setting_does_not_override_the_env_file_of_a_package_script(shop: Chec
     assert "PORT" not in shop.deliver("npm run live").variables
 
 
+@pytest.mark.parametrize(
+    ("command", "is_passed"), [("make live", False), ("npm run live", False), ("make dev", True), ("make all", True)]
+)
+def test_a_stack_with_another_env_file_gets_no_setting_that_it_lacks(shop: Checkout, command, is_passed) -> None:
+    files = {
+        ".env": "DEBUG=true",
+        "package.json": f'{{"scripts": {{"live": "{_UP}"}}}}',
+        "Makefile": f"all: live dev\nlive:\n\t{_UP}\ndev:\n\tdocker compose up",
+    }
+    shop.add({**files, **_OTHER}, "compose")
+    assert ("DEBUG" in shop.deliver(command).variables) == is_passed
+
+
 def test_a_secret_overrides_composes_env_file_if_a_shell_exports_dotenv(shop: Checkout) -> None:
     shop.add({**COMMENT, **_OTHER}, "compose shell")
     assert shop.deliver("docker compose --env-file conf/vars up").variables["KEY"] == "dev"

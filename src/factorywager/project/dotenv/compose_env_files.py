@@ -22,7 +22,10 @@ _OPTIONS_WITH_VALUE: Final = (
 
 
 def list_replaced_variables(layout: DotenvLayout, argv: Sequence[str], environment: Mapping[str, str]) -> set[str]:
-    """Return the variables to which those files give a value of their own, which the environment would override."""
+    """Return the variables that Compose must take from those files, or go without, as it does in plaintext.
+
+    They are the settings, and the secrets to which the files give a value of their own.
+    """
     # What a script has exported from .env won over those files before the import too.
     if name_script_reader(layout, environment):
         return set()
@@ -32,15 +35,19 @@ def list_replaced_variables(layout: DotenvLayout, argv: Sequence[str], environme
     if step is None or "run" in step.launchers or os.path.basename(argv[0]).startswith("bun"):
         return set()
 
-    # All steps share the environment, so none of them may need the stored value.
-    replaced = [_list_set_variables(layout, inner, environment) for inner in list_literal_steps(step) or [step]]
-    return set.intersection(*replaced)
+    # All steps share the environment, so none of them may need the value of .env.
+    paths_by_step = [_list_env_files(inner, environment) for inner in list_literal_steps(step) or [step]]
+    if not all(paths_by_step):
+        return set()
+    secrets = set.intersection(*(_list_set_variables(layout, paths) for paths in paths_by_step))
+    base_files = [file for file in layout.imported if file.mode is None]
+    return secrets | {name for file in base_files for name in file.lines if name not in layout.table.variables}
 
 
-def _list_set_variables(layout: DotenvLayout, step: Step, environment: Mapping[str, str]) -> set[str]:
+def _list_set_variables(layout: DotenvLayout, paths: Sequence[str]) -> set[str]:
     own_paths = [file.real_path for file in layout.imported if file.mode is None]
     names: set[str] = set()
-    for file in filter(None, map(layout.read_file, _list_env_files(step, environment))):
+    for file in filter(None, map(layout.read_file, paths)):
         for name, line in file.lines.items():
             names.discard(name)  # the last file wins
             # Such a line needs the variable, as does `API_KEY=${API_KEY}`.
