@@ -95,6 +95,13 @@ def test_tests_keep_their_default_in_a_clone_that_has_only_the_python_hook(autho
     assert user.shell(".venv/bin/python -m pytest").split() == [DEV_KEY, "None"]
 
 
+def test_a_teammates_own_lines_win_in_a_clone_that_has_only_the_python_hook(author):
+    user = clone(author)
+    (user.directory / ".env").write_text("API_KEY=mine-7Hq2Lk9Zx4Vb\nSESSION_SECRET=changeme\n")
+    add_python_hook(user)
+    assert user.fw(f"run {SHOW}").text.split() == ["mine-7Hq2Lk9Zx4Vb", "changeme"]
+
+
 def test_the_start_hooks_hints_lead_a_server_to_its_profile(author):
     author.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
     author.fw(f"team push SESSION_SECRET {PRODUCTION}")

@@ -48,6 +48,9 @@ _UP = "docker compose --env-file conf/vars up"
         ("make live", f"live:\n\t{_UP}\n\tdocker compose up", True),
         ("make live", f"live:\n\t{_UP}\n\tnode migrate.js", True),
         ("make live", f"live: migrate\n\t{_UP}", True),
+        ("make live", f"live: $(NAMES:%=up-%)\n\t{_UP}\nup-db:\n\tdocker compose up", True),
+        ("make live", "live:\n\tCOMPOSE_ENV_FILES=conf/vars docker compose up", False),
+        ("COMPOSE_ENV_FILES=conf/vars make live", "live:\n\tCOMPOSE_ENV_FILES=.env docker compose up", True),
         ("make live", f"include .env\nexport\nlive:\n\t{_UP}", True),
         ("make live", f"live:\n\t{_UP} $(KEY)", True),
         ("make live", f"live:\n\tpipenv run {_UP}", True),
@@ -61,7 +64,7 @@ _UP = "docker compose --env-file conf/vars up"
     ],
 )
 def test_composes_env_file_wins_in_a_recipe_or_script_that_runs_only_compose(shop: Checkout, command, text, is_passed):
-    files = {"Makefile" if command.startswith("make") else "live.sh": text}
+    files = {"Makefile" if "make" in command else "live.sh": text}
     shop.add({**COMMENT, **_OTHER, **files, "package.json": '{"scripts": {"live": "sh live.sh"}}'}, "compose")
     assert ("KEY" in shop.deliver(command).variables) == is_passed
 

@@ -64,7 +64,8 @@ def _list_env_files(step: Step, environment: Mapping[str, str]) -> list[str]:
     elif program not in ("docker-compose", "podman-compose"):
         return []
 
-    paths = list(_list_option_values(arguments)) or environment.get("COMPOSE_ENV_FILES", "").split(",")
+    variables = {**environment, **dict(word.split("=", 1) for word in step.launchers if "=" in word)}
+    paths = list(_list_option_values(arguments)) or variables.get("COMPOSE_ENV_FILES", "").split(",")
     return [os.path.normpath(os.path.join(step.folder, path)) for path in paths if path]
 
 

@@ -267,7 +267,7 @@ def _record_checkout(project: Project, *, dry_run: bool) -> bool:
             change.undo()
     raise AccessDeniedError(
         f"this checkout is not set up for the service in its manifest, {project.manifest.service}",
-        hint="restore the service that the manifest had, or review it and start your programs with `fw run`",
+        hint=f"review it and {advise_setup(project)}, or restore the service if that has changed",
     )
 
 
