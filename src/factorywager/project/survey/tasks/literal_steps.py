@@ -32,6 +32,10 @@ def _list_recipe_lines(step: Step) -> list[str]:
     text = read_makefile(step.folder)
     if re.search(_MAKE_DIRECTIVE, text) or re.search(_COMPUTED_RULE, text.replace("\\\n", " ")):
         return []
+    # make exports its own value of a variable that the environment has too.
+    if re.search(r"(?m)^(?!\t).*\bCOMPOSE_ENV_FILES\b", f"{step.command}\n{text}"):
+        return []
+
     recipes = follow_goals(step.words[1:], text)
     return recipes.lines if recipes.is_complete else []
 
