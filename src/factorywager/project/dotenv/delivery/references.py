@@ -16,7 +16,7 @@ from factorywager.project.dotenv.forms import (
     list_needing_preload,
 )
 from factorywager.project.dotenv.grouping import VariableWarning
-from factorywager.project.dotenv.preload import may_node_load
+from factorywager.project.dotenv.preload import is_loaded_by_node
 from factorywager.project.dotenv.syntax.loaders import LOADERS, TURBO
 
 if TYPE_CHECKING:
@@ -134,6 +134,15 @@ def _make_altered_error(resolver: Resolver, file: DotenvFile, name: str) -> Conf
         f"{format_path(file.path)}",
         hint=f"run `{set_command}` to store a value without $, quotes or backslashes",
     )
+
+
+def may_node_load(layout: DotenvLayout, file: DotenvFile, argv: Sequence[str] = ()) -> bool:
+    """Whether a command has ``node --env-file`` for a file, or may start a task of Vite+ that has."""
+    if is_loaded_by_node(file.path, argv):
+        return True
+    if LOADERS["node"] in layout.loaders or LOADERS["vite"] not in layout.loaders:
+        return False
+    return is_loaded_by_node(file.path, layout.nearby.list_env_file_tasks(argv))
 
 
 def _needs_plain_variable(layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str) -> bool:
