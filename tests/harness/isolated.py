@@ -31,15 +31,17 @@ _PATIENCE = 120.0
 
 # Process 1 of the machine.  It has the namespaces' capabilities, and answers "ADDRESS PORT" with a listening socket.
 _INIT = """
-import ctypes, fcntl, signal, socket, struct, sys
+import ctypes, fcntl, os, signal, socket, struct, sys
 
 with socket.socket() as any_socket:
     fcntl.ioctl(any_socket, 0x8914, struct.pack("16sH22x", b"lo", 1))  # SIOCSIFFLAGS, IFF_UP
 with open("/proc/sys/net/ipv4/ip_unprivileged_port_start", "w") as setting:
     setting.write("0")
-for name in ("hosts", "resolv.conf", "passwd"):
-    if ctypes.CDLL(None).mount(f"{sys.argv[1]}/{name}".encode(), f"/etc/{name}".encode(), None, 4096, None):  # MS_BIND
-        sys.exit(f"cannot mount /etc/{name}")
+npm_files = filter(os.path.exists, ("/etc/npmrc", "/usr/etc/npmrc", "/usr/local/etc/npmrc"))
+for path in ("/etc/hosts", "/etc/resolv.conf", "/etc/passwd", *npm_files):
+    own = f"{sys.argv[1]}/{os.path.basename(path)}"
+    if ctypes.CDLL(None).mount(own.encode(), path.encode(), None, 4096, None):  # MS_BIND
+        sys.exit(f"cannot mount {path}")
 signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # reaps orphans
 test = socket.socket(fileno=0)
 test.send(b"ready")
@@ -84,6 +86,7 @@ class Isolated:
         (self._etc / "hosts").write_text(f"127.0.0.1 localhost {socket.gethostname()}\n::1 localhost\n")
         (self._etc / "resolv.conf").write_text("nameserver 127.0.0.1\n")  # nothing listens: other names fail at once
         (self._etc / "passwd").write_text(f"{USER}:x:{USER_ID}:{USER_ID}::{self.home}:/bin/bash\n")
+        (self._etc / "npmrc").touch()  # the host's may have a `cafile`, which wins over NODE_EXTRA_CA_CERTS
         self._control, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
         identity = [f"--map-user={USER_ID}", f"--map-group={USER_ID}", "--keep-caps"]
         namespaces = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
