@@ -112,17 +112,21 @@ def test_pip_and_uv_take_the_password_that_was_in_their_files(place: Place, matr
             assert "vault" not in said
         place.helpers.command.fw("set --service", index.host, "alice", stdin="first-line\nsecond")
         lines = "the password or user name contains a newline"
+        # pip asks for JSON, which can hold a newline, and hides the helper's errors.
+        multiline = {"pip": _REFUSED["pip"], "uv": lines}
+        locked = {"pip": _REFUSED["pip"], "uv": "the vault is locked"}
         for tool in _REFUSED:
             said = install(tool)
-            assert lines in " ".join(said.split())
+            assert multiline[tool] in " ".join(said.split())
             assert "second" not in said
+        place.helpers.command.fw("set --service", index.host, "alice", stdin="made:up")
         phrase = place.helpers.lock()
         for tool, refused in _REFUSED.items():
-            assert "the vault is locked" in install(tool)
+            assert locked[tool] in install(tool)
             cells = {
-                "store_locked": "`the vault is locked`",
+                "store_locked": f"`{locked[tool]}`",
                 "secret_missing": f"`{refused}`",
-                "multiline_value": f"`{lines}`",
+                "multiline_value": f"`{multiline[tool]}`",
             }
             matrix.saw(tool, version(tool), **cells)
         place.helpers.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
