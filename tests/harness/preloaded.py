@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import ctypes
 import faulthandler
 import functools
 import gc
@@ -34,7 +35,6 @@ from typing import IO
 import factorywager
 from factorywager.stores.vault import keys
 from factorywager.stores.vault.wire import Argon2Cost, Mode, VaultHeader
-from factorywager.system.libc import open_pidfd
 
 PROGRAM = str(Path(factorywager.__file__).with_name("__main__.py"))
 
@@ -187,6 +187,11 @@ def _initialize_openssl() -> None:
     AESGCM(bytes(32)).encrypt(bytes(12), b"", None)
 
 
+def _open_pidfd(pid: int) -> int:
+    """Some builds lack `os.pidfd_open`, and the package may be an earlier release, which lacks ours."""
+    return ctypes.CDLL(None).syscall(434, pid, 0)
+
+
 def _serve(requests: socket.socket) -> None:
     for package in _PACKAGES.split():
         _import_package(f"factorywager.{package}")
@@ -217,7 +222,7 @@ def _serve(requests: socket.socket) -> None:
             _report(report, pid)
             for descriptor in descriptors:
                 os.close(descriptor)
-            waiting.register(open_pidfd(pid), selectors.EVENT_READ, (pid, report))
+            waiting.register(_open_pidfd(pid), selectors.EVENT_READ, (pid, report))
 
 
 def _report(into: int, number: int) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from . import files, teamwork
 from .apps import DEVELOPMENT, PRODUCTION
 from .checkout import CommandFailedError
@@ -221,7 +223,9 @@ def import_typed_values(project, person, environment):
     if not typed or any(map(person.differs_in, files.KEYS)):
         return
     with project.step("import typed values", *project.people):
-        person.fw("import", "--force", environment.file)
+        # A key that was typed and then commented out stays in plaintext, so the import is incomplete.
+        has_leftover = re.search(r"(?m)^(# )+\w+=Zq7", person.read(environment.file))
+        person.fw("import", "--force", environment.file, statuses=(0, 20) if has_leftover else (0,))
         for name in typed:
             _finish_change(project, person, environment, name, person.list_keys(environment)[name])
 

@@ -85,10 +85,10 @@ class Checkout:
             raise CommandFailedError(f"`fw {shlex.join(words)}` crashed")
         return done
 
-    def fw(self, *words, stdin="", variables=None):
+    def fw(self, *words, stdin="", variables=None, statuses=(0,)):
         """Run a command that must succeed, or else name a variable that it was given. Returns standard output."""
         done = self.try_fw(words, stdin, variables)
-        if done.status and not any(mentions(done.err, word) for word in words if word in files.NAMES):
+        if done.status not in statuses and not any(mentions(done.err, word) for word in words if word in files.NAMES):
             raise CommandFailedError(f"`fw {shlex.join(words)}` exited with {done.status}")
         return done.text
 
