@@ -15,6 +15,7 @@ from typing import NamedTuple
 import pytest
 
 from factorywager import __version__
+from harness.parts import node_home
 from harness.process import eventually
 from harness.ready_client import servers
 from harness.release import ROOT, commit_all, copy_project
@@ -146,7 +147,7 @@ def test_readme_steps_work_after_installing_with_each_installer_from_each_source
     installation.install(source)
     home = tmp_path / "ada"
     # Not the tests' own folder of programs, which has another `fw`.
-    for program in (installation.environment / "bin/python", TOOLS / "npm", TOOLS / "node"):
+    for program in (installation.environment / "bin/python", node_home() / "bin/npm", node_home() / "bin/node"):
         projects.write_program(home, program.name, f'exec "{program}" "$@"')
     path = f"{installation.programs}:{home}/bin:{os.defpath}"
     machine = partial(machine, PATH=path, PYTHONPATH="", XDG_RUNTIME_DIR=str(runtime))
