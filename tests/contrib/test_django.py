@@ -140,8 +140,38 @@ def test_secret_settings_work_wherever_django_expects_a_string(vault: Path, djan
 
 
 @pytest.mark.long
-def test_collectstatic_succeeds_without_any_stored_secret(django: Run) -> None:
-    done = django("-m", "django", "collectstatic", "--noinput", DATABASE_URL="sqlite://:memory:")
+@pytest.mark.smoke
+def test_collectstatic_succeeds_without_any_stored_secret(vault: Path, django: Run) -> None:
+    done = django("-m", "django", "collectstatic", "--noinput")
+    assert done.returncode == 0, done.stderr
+
+
+QUERY = "import django; django.setup(); from django.contrib.auth.models import User; User.objects.count()"
+REPLACED_ENGINE = 'DATABASES["default"]["ENGINE"] = "django.db.backends.sqlite3"'
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("argv", "more"),
+    [
+        (["-m", "django", "migrate"], ""),
+        (["-m", "django", "dbshell"], ""),
+        (["-c", QUERY], ""),
+        (["-c", QUERY], REPLACED_ENGINE),
+    ],
+)
+def test_using_a_database_without_its_url_names_the_variable(vault: Path, django: Run, project: Path, argv, more):
+    (project / "shop_settings.py").write_text(SETTINGS + more)
+    done = django(*argv, DJANGO_SECRET_KEY="k" * 50)
+    assert done.returncode == 1
+    assert "ImproperlyConfigured: DATABASE_URL is missing" in done.stderr.splitlines()[-1]
+
+
+@pytest.mark.long
+def test_a_database_url_that_comes_after_the_settings_is_used(vault: Path, django: Run) -> None:
+    late = "import os, shop_settings; os.environ['DATABASE_URL'] = 'sqlite:///shop.sqlite3'"
+    Secrets().set("com.example.mail", "password", "made up")
+    done = django("-c", late + USE, DJANGO_SECRET_KEY="k" * 50 + "é")
     assert done.returncode == 0, done.stderr
 
 

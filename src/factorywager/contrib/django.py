@@ -16,7 +16,7 @@ import os
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeVar, cast
+from typing import Any, Final, TypeVar, cast
 
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.functional import SimpleLazyObject
@@ -24,6 +24,8 @@ from django.utils.functional import SimpleLazyObject
 from factorywager.errors import DeadlineError, FactoryWagerError
 
 T = TypeVar("T")
+
+LOOKUP_KEY: Final = "FACTORYWAGER_LOOKUP"  # in a database's settings, for `django_backend`
 
 _waits = True  # until a store does not answer in time: the others of its settings would take as long
 
@@ -41,7 +43,12 @@ def secret(name: str, *, service: str | None = None) -> str:
         ImproperlyConfigured: the value is still not available. The message says why.
     """
     file = sys._getframe(1).f_code.co_filename
-    return _now_or_later(lambda: _value(name, service, file))
+
+    def find() -> str:
+        return _value(name, service, file)
+
+    value = _find_now(find)
+    return cast("str", SimpleLazyObject(find)) if value is None else value
 
 
 def database(name: str = "DATABASE_URL", *, service: str | None = None, **options: Any) -> dict[str, Any]:
@@ -63,18 +70,20 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
             return dict(dj_database_url.parse(_value(name, service, file), **options))
         raise ImproperlyConfigured(f"{name} is not a valid database URL")
 
-    return _now_or_later(build)
+    # The name fails on use too, in case the settings replace the engine.
+    name_on_use = SimpleLazyObject(lambda: build()["NAME"])
+    return _find_now(build) or {"ENGINE": f"{__name__}_backend", "NAME": name_on_use, LOOKUP_KEY: build}
 
 
-def _now_or_later(find: Callable[[], T]) -> T:
-    """Return the value or, if it is unavailable, a lazy object that retries on use and raises the error then."""
+def _find_now(find: Callable[[], T]) -> T | None:
+    """Return the value; ``None`` if it is unavailable, so that it must be looked up again on use."""
     global _waits  # noqa: PLW0603
     if _waits:
         try:
             return find()
         except ImproperlyConfigured as error:
             _waits = not isinstance(error.__cause__, DeadlineError)
-    return cast("T", SimpleLazyObject(find))
+    return None
 
 
 def _value(name: str, service: str | None, file: str) -> str:

@@ -1,0 +1,1 @@
+"""The ``ENGINE`` of a database whose URL was not available when Django loaded its settings. Start at `base`."""
