@@ -161,7 +161,7 @@ def test_no_frame_shows_a_database_url_that_django_rejects(tmp_path: Path, monke
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path))
     Secrets().set(SERVICE, "url", f"postgres://app:{VALUE}@host:port/db")
-    error = _error(lambda: str(database("url", service=SERVICE)["NAME"]))
+    error = _error(lambda: dict(database("url", service=SERVICE)))
     assert isinstance(error, ImproperlyConfigured)
     assert _shown(error) == []
 

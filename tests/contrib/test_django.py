@@ -156,6 +156,7 @@ REPLACED_ENGINE = 'DATABASES["default"]["ENGINE"] = "django.db.backends.sqlite3"
     [
         (["-m", "django", "migrate"], ""),
         (["-m", "django", "dbshell"], ""),
+        (["-m", "django", "check", "--database", "default"], ""),
         (["-c", QUERY], ""),
         (["-c", QUERY], REPLACED_ENGINE),
     ],
@@ -168,10 +169,11 @@ def test_using_a_database_without_its_url_names_the_variable(vault: Path, django
 
 
 @pytest.mark.long
-def test_a_database_url_that_comes_after_the_settings_is_used(vault: Path, django: Run) -> None:
-    late = "import os, shop_settings; os.environ['DATABASE_URL'] = 'sqlite:///shop.sqlite3'"
+def test_a_database_url_that_comes_later_in_the_settings_is_used_and_can_be_edited(vault, django: Run, project: Path):
+    late = "import os; os.environ['DATABASE_URL'] = 'sqlite:///a'; DATABASES['default']['NAME'] = 'edited'"
+    (project / "shop_settings.py").write_text(SETTINGS + late)
     Secrets().set("com.example.mail", "password", "made up")
-    done = django("-c", late + USE, DJANGO_SECRET_KEY="k" * 50 + "é")
+    done = django("-c", USE + "assert connection.settings_dict['NAME'] == 'edited'", DJANGO_SECRET_KEY="k" * 50 + "é")
     assert done.returncode == 0, done.stderr
 
 

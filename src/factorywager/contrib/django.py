@@ -16,16 +16,15 @@ import os
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Final, TypeVar, cast
+from typing import Any, TypeVar, cast
 
+from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.functional import SimpleLazyObject
 
 from factorywager.errors import DeadlineError, FactoryWagerError
 
 T = TypeVar("T")
-
-LOOKUP_KEY: Final = "FACTORYWAGER_LOOKUP"  # in a database's settings, for `django_backend`
 
 _waits = True  # until a store does not answer in time: the others of its settings would take as long
 
@@ -43,12 +42,7 @@ def secret(name: str, *, service: str | None = None) -> str:
         ImproperlyConfigured: the value is still not available. The message says why.
     """
     file = sys._getframe(1).f_code.co_filename
-
-    def find() -> str:
-        return _value(name, service, file)
-
-    value = _find_now(find)
-    return cast("str", SimpleLazyObject(find)) if value is None else value
+    return _now_or_later(lambda: _value(name, service, file))
 
 
 def database(name: str = "DATABASE_URL", *, service: str | None = None, **options: Any) -> dict[str, Any]:
@@ -70,20 +64,27 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
             return dict(dj_database_url.parse(_value(name, service, file), **options))
         raise ImproperlyConfigured(f"{name} is not a valid database URL")
 
-    # The name fails on use too, in case the settings replace the engine.
-    name_on_use = SimpleLazyObject(lambda: build()["NAME"])
-    return _find_now(build) or {"ENGINE": f"{__name__}_backend", "NAME": name_on_use, LOOKUP_KEY: build}
+    def build_for_django() -> dict[str, Any]:
+        try:
+            return build()
+        except ImproperlyConfigured as error:
+            # The settings file must not take the stand-in's keys for the database's.
+            if not settings.configured:
+                raise
+            return {"ENGINE": "factorywager.contrib.django_backend", "REASON": str(error)}
+
+    return _now_or_later(build_for_django)
 
 
-def _find_now(find: Callable[[], T]) -> T | None:
-    """Return the value; ``None`` if it is unavailable, so that it must be looked up again on use."""
+def _now_or_later(find: Callable[[], T]) -> T:
+    """Return the value or, if it is unavailable, a lazy object that retries on use and raises the error then."""
     global _waits  # noqa: PLW0603
     if _waits:
         try:
             return find()
         except ImproperlyConfigured as error:
             _waits = not isinstance(error.__cause__, DeadlineError)
-    return None
+    return cast("T", SimpleLazyObject(find))
 
 
 def _value(name: str, service: str | None, file: str) -> str:

@@ -1,1 +1,1 @@
-"""The ``ENGINE`` of a database whose URL was not available when Django loaded its settings. Start at `base`."""
+"""The ``ENGINE`` of a database whose URL is not available. Start at `base`."""
