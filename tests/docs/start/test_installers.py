@@ -132,9 +132,18 @@ def runtime(tmp_path: Path) -> Iterator[Path]:
     directory = tmp_path / "run"
     directory.mkdir(mode=0o700)
     yield directory
-    for server in servers(directory):
-        with suppress(ProcessLookupError):
-            os.kill(server, 9)
+    eventually(lambda: not _kill_daemons(directory), "the end of the daemons")
+
+
+def _kill_daemons(runtime: Path) -> bool:
+    """Return whether there were any. One that is still starting would write into the folder that is being removed."""
+    has_killed = False
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):  # it has ended
+            if b"\0serve\0" + os.fsencode(runtime) + b"/" in (process / "cmdline").read_bytes():
+                os.kill(int(process.name), 9)
+                has_killed = True
+    return has_killed
 
 
 @pytest.mark.settings("bash")
@@ -172,8 +181,6 @@ def test_readme_steps_work_after_installing_with_each_installer_from_each_source
     if source != "git":
         installation.install("native" if source == "pure" else "pure", replacing=True)
         assert shell.type(get).text == "example-token\n"
-    if source == "pure":  # a daemon that is still starting writes bytecode into the folder that is being removed
-        eventually(lambda: shell.type(get).status == 0 and servers(runtime), "a daemon")
 
 
 @pytest.mark.parametrize("source", ["native", "pure"])
