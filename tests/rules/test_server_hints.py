@@ -106,7 +106,7 @@ def test_the_start_hooks_hints_lead_a_server_to_its_profile(author):
     author.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
     author.fw(f"team push SESSION_SECRET {PRODUCTION}")
     server = clone(author)
-    advice = "run `fw setup` (on a server, `fw setup --profile NAME`)"
+    advice = "run `fw setup` (on a server, with `--profile NAME`)"
     (server.directory / "package.json").write_text("{}")
     assert advice in server.fw("integrate node").unwrapped
     assert advice in server.fw("check").unwrapped

@@ -131,7 +131,9 @@ def test_background_process_outlives_the_masked_script_and_its_output_stays_mask
     window.type(f"{wrapper} sh -c '(read x < gate; echo late=$x $API_TOKEN.) & exit {status}'; echo status=$?\n")
     assert window.read_number("status") == status
     os.write(gate, b"7\n")
-    window.expect("late=7 [masked:API_TOKEN]." if wrapper else "late=7 .")
+    window.expect("late=7 " if wrapper else "late=7 .")
+    if wrapper:  # the mask is a second write, so the shell's prompt may come first
+        window.expect("[masked:API_TOKEN].")
 
 
 @_WRAPPERS

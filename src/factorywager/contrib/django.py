@@ -18,7 +18,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, TypeVar, cast
 
-from django.conf import settings
+from django import conf
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.functional import SimpleLazyObject
 
@@ -69,7 +69,7 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
             return build()
         except ImproperlyConfigured as error:
             # The settings file must not take the stand-in's keys for the database's.
-            if not settings.configured:
+            if not conf.settings.configured:
                 raise
             return {"ENGINE": "factorywager.contrib.django_backend", "REASON": str(error)}
 

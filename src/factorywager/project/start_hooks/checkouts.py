@@ -46,7 +46,7 @@ def advise_setup(project: Project) -> str:
     """Say how a checkout gets on record. After a plain `fw setup`, a server would get development's secrets."""
     is_imported = project.manifest.dotenvs or project.manifest.members
     option = format_server_option(project.profiles) if is_imported else ""
-    return f"run `fw setup` (on a server, `fw setup {option}`)" if option else "run `fw setup`"
+    return f"run `fw setup` (on a server, with `{option}`)" if option else "run `fw setup`"
 
 
 def is_in_own_checkout(directory: str) -> bool:
