@@ -28,6 +28,8 @@ migrate: check ## Update the schema
 check:
 \t@echo checking
 all: migrate up
+each: $(NAMES:%=%)
+\t@echo done
 up:
 \tcd . && $(TOOL) up
 deploy:
@@ -88,6 +90,7 @@ def _judge(shop: Checkout, command: str, **options: object) -> str:
         ("make", SILENT),
         ("make -s migrate URL=x", SILENT),
         ("make all", WARNED),
+        ("make each NAMES=up", WARNED),
         ("make deploy", WARNED),
         ("make -C other migrate", WARNED),
     ],

@@ -14,7 +14,6 @@ from .make_recipes import follow_goals, read_makefile
 _SHELL: Final = r"(?:ba|da|z)?sh"
 # With these, make may set variables, choose other lines, or carry a `cd` from one line to the next.
 _MAKE_DIRECTIVE: Final = r"(?m)\b(?:s?include|export|SHELL|ONESHELL)\b|^ *if(?:n?eq|n?def)\b|\$[({](?:shell|eval) "
-_COMPUTED_RULE: Final = r"(?m)^[^\s=:][^=:\n]*:.*\$[({]\w+:"  # as in `all: $(NAMES:%=up-%)`
 # A variable, a substitution, a redirection that may write an env file, or a launcher that may load one.
 _NOT_LITERAL: Final = r"[$`>]|\b(?:bunx?|(?:uv|poetry|pipenv|pdm|hatch) run)\b"
 
@@ -30,7 +29,7 @@ def list_literal_steps(step: Step) -> list[Step]:
 
 def _list_recipe_lines(step: Step) -> list[str]:
     text = read_makefile(step.folder)
-    if re.search(_MAKE_DIRECTIVE, text) or re.search(_COMPUTED_RULE, text.replace("\\\n", " ")):
+    if re.search(_MAKE_DIRECTIVE, text):
         return []
     # make exports its own value of a variable that the environment has too.
     if re.search(r"(?m)^(?!\t).*\bCOMPOSE_ENV_FILES\b", f"{step.command}\n{text}"):

@@ -14,6 +14,7 @@ from factorywager.project.survey.scripts.programs import is_test_step, is_toolin
 
 _RULE: Final = r"(?m)^([^\s=:][^=:\n]*):(?!:?=)([^#\n]*).*\n((?:\t.*\n|\n|(?:ifn?eq|ifn?def|else|endif)\b.*\n)*)"
 _CONDITIONAL: Final = r"(?ms)^ *if(?:n?eq|n?def)\b.*?^ *endif\b"
+_REFERENCE: Final = r"\$[({][^)}]*[)}]"
 _OTHER_FILE_OPTIONS: Final = ("-C", "-f", "--directory", "--file", "--makefile")
 
 
@@ -84,8 +85,8 @@ def _read_rules(text: str) -> tuple[dict[str, list[str]], dict[str, list[str]]]:
     prerequisites: dict[str, list[str]] = {}
     recipes: dict[str, list[str]] = {}
     for targets, rest, recipe in re.findall(_RULE, text.replace("\\\n", " ") + "\n"):
-        # `test: DB_NAME = test` names no prerequisite.
-        words = rest.split() if "=" not in rest or ";" in rest else []
+        # `test: DB_NAME = test` names no prerequisite, unlike `all: $(NAMES:%=up-%)`.
+        words = rest.split() if "=" not in re.sub(_REFERENCE, "", rest) or ";" in rest else []
         for target in targets.split():
             prerequisites.setdefault(target, []).extend(words)
             recipes.setdefault(target, []).extend(line.strip("\t @-+") for line in recipe.splitlines())
