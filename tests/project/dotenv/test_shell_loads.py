@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 
@@ -43,18 +44,18 @@ def _judge(shop: Checkout, command: str) -> str:
         ('[ -n "${STAGE:-}" ] || { set -a; . ./.env; }\nnode app.js', SILENT),
         ('[ -n "$STAGE" ] || { echo; }\n. ./.env\nnode app.js', WARNED),
         ('if [ -f .env ] && [ "$STAGE" != live ]; then set -a; . ./.env; fi\nnode app.js', SILENT),
-        ('if [ -f .dev ] || [ "$STAGE" != live ]; then . ./.env; fi\nnode app.js', WARNED),
+        ('if [ -f .dev ] || [ "$STAGE" != live ]; then . ./.env; fi\nnode app.js', SILENT),
         ("if [[ $STAGE == live ]]; then\n  true\nelif [ -f .env ]; then\n  . ./.env\nfi\nnode app.js", SILENT),
         ('if [ "$STAGE" = dev ]; then true; else\n. ./.env; fi\nnode app.js', WARNED),
         ('if [ "$STAGE" = dev ]; then true; fi\n. ./.env\nnode app.js', WARNED),
         ('if [ "${MODE:-dev}" = dev ]; then . ./.env; fi\nnode app.js', WARNED),
-        ('STAGE=$1\n[ "$STAGE" = dev ] && . ./.env\nnode app.js', WARNED),
-        ('. "$(dirname "$0")/lib.sh"\n[ "$MODE" = dev ] && . ./.env\nnode app.js', WARNED),
+        ('STAGE=$1\n[ "$STAGE" = dev ] && . ./.env\nnode app.js', SILENT),
+        ('. "$(dirname "$0")/lib.sh"\n[ -z "$MODE" ] && . ./.env\nnode app.js', SILENT),
         ('. "$(dirname "$0")/lib.sh"\n[ -z "$STAGE" ] && . ./.env\nnode app.js', SILENT),
         ("if [ $STAGE = dev ]; then ps | awk '/x/ { print }'; fi\n. ./.env\nnode app.js", WARNED),
         ('KEY=$(. ./.env; echo "$KEY")\nnode app.js', SILENT),
-        ("$DEVELOP && . ./.env\nnode app.js", WARNED),
-        ("if [ -f .dev ]; then\n. ./.env\nfi\nnode app.js", WARNED),
+        ("$DEVELOP && . ./.env\nnode app.js", SILENT),
+        ("if [ -f .dev ]; then\n. ./.env\nfi\nnode app.js", SILENT),
         ("env $(cat .env) true\nnode app.js", WARNED),
         ('. "$OTHER/.env"\nnode app.js', WARNED),
         ('cd "$(dirname "$0")/.."\n. ./.env\nnode app.js', WARNED),
@@ -102,6 +103,42 @@ def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, comman
     }
     shop.add({**_FILES, **files}, toml=PRODUCTION)
     assert _judge(shop, command) == expected
+
+
+@pytest.mark.external
+@pytest.mark.posix("a shell")
+@pytest.mark.parametrize("arguments", ["", "dev", "live"])
+@pytest.mark.parametrize(
+    "script",
+    [
+        'case "$STAGE" in dev|test) . ./.env ;; esac',
+        'case "$STAGE" in\n  li*)\n    true ;;\n  *)\n    . ./.env ;;\nesac',
+        'case "${1:-dev}" in\n  live) true ;;\n  *) . ./.env ;;\nesac',
+        'case "$1" in dev) true ;; esac\n[ "$1" = live ] || . ./.env',
+        'if [ -n "$STAGE" ]; then case $1 in (dev) . ./.env;; esac; fi',
+        'MODE="${1:-dev}"\nif [ "$MODE" = dev ]; then . ./.env; fi',
+        'MODE=${MODE:-dev}\nif [ "$MODE" != live ]; then . ./.env; fi',
+        'MODE=dev\nif [ "$STAGE" = live ]; then MODE=live; fi\nif [ $MODE = dev ]; then . ./.env; fi',
+        'shift\nif [ "$1" = dev ]; then . ./.env; fi',
+        "if [[ -z $STAGE || $1 == d* ]]; then . ./.env; fi",
+        'if ! [ "$1" = live ]; then . ./.env; fi',
+        'if [ ! -f "$PWD/.env" ]; then true; else . ./.env; fi',
+        "if [ ! -f .live ]; then . ./.env; fi",
+        "if [ -f start.sh ]; then true; else . ./.env; fi",
+        "if grep -q dev .env; then . ./.env; fi",
+        'if [ "$(uname)" = Plan9 ]; then . ./.env; fi',
+        'set -a && true | cat && [ "$1" != live ] && . ./.env',
+        "cd . || . ./.env",
+    ],
+)
+def test_a_conditional_load_is_warned_of_only_if_bash_runs_it(shop: Checkout, script, arguments) -> None:
+    files = {".env.production": "DB_HOST=db.example.com\nSTAGE=live", "start.sh": f"{script}\nprintenv DB_HOST"}
+    shop.add(_FILES | files, toml=PRODUCTION)
+    command = ["bash", "start.sh", *arguments.split()]
+
+    delivered = shop.deliver(" ".join(command), profiles="production")
+    seen = subprocess.check_output(command, env={"PATH": os.defpath, **delivered.environment})
+    assert bool(delivered.messages) == (seen == b"localhost\n")
 
 
 @pytest.mark.parametrize(("folder", "expected"), [("/..", REFUSED), ("", WARNED)])

@@ -1,37 +1,43 @@
-"""Tell whether a shell script skips a command, because of a test such as ``[ -z "$API_KEY" ]``."""
+"""Tell whether a shell script reaches a command that depends on tests such as ``[ -z "$API_KEY" ]``."""
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 from collections.abc import Mapping
+from fnmatch import fnmatchcase
 from typing import Final
 
-_TEST: Final = r"\[\[? (.*) \]\]?|test (.*)"
-_VARIABLE: Final = r"\$+\{?([A-Za-z_]\w*)(?::-([\w.-]*))?\}?"
+_TEST: Final = r"\[\[? (.*?)(?: \]\]?)?|(.*) \]\]|test (.*)"  # `[[ A && B ]]` arrives in two parts
+_EARLIER_STEP: Final = r"(?:\A|(?<=&&))\s*(?!test )[\w./](?:(?!&&|\|\|)[^\[])*(?=&&)"
+_CASE_ARM: Final = r"\(?([^()]+)\)\s*(.*)"
+_VARIABLE: Final = r"\$+\{?(\w+)(?::?-([\w.-]*))?\}?"
 _SET_BY_SHELL: Final = r"BASH\w*|ZSH\w*|OSTYPE|HOSTNAME|E?UID|PWD"
 _UNREAD_SOURCE: Final = r"(?m)(?:^|[;&|{]|\b(?:then|else|do))[ \t]*(?:source|\.) +\"?\$(?!.*(?:/activate|\.env)\b)"
 
+type _Conditions = list[tuple[str, bool]]  # each test has the outcome that leads to the command
 
-def is_skipped(before: str, scripts: str, environment: Mapping[str, str]) -> bool:
-    """Return true only if the environment rules out a command.
+
+def is_reached(before: str, scripts: str, environment: Mapping[str, str]) -> bool:
+    """Return true only if every test that leads to a command is known to do so.
 
     Args:
         before: its script, up to the command.
         scripts: all code that may have run by then.
+        environment: the script's variables, and its arguments under ``1`` to ``9`` if they are known.
     """
-    return any(_evaluate(test, scripts, environment) is (not outcome) for test, outcome in _list_conditions(before))
+    return all(_evaluate(test, scripts, environment) is outcome for test, outcome in _list_conditions(before))
 
 
-def _list_conditions(before: str) -> list[tuple[str, bool]]:
-    """Return the tests on which the next command depends, each with the outcome that leads to it."""
-    blocks: list[list[tuple[str, bool]]] = [[]]
+def _list_conditions(before: str) -> _Conditions:
+    """Return the tests on which the next command depends."""
+    blocks: list[_Conditions] = [[]]
     statement = ""
-    for text in re.split(r"[;\n]", before.replace("\\\n", " ")):
-        statement = text.strip()
-        if re.match(r"(?:else|elif)\b", statement) and blocks[-1]:
+    for text in _list_statements(before):
+        if re.match(r"(?:else|elif)\b", text) and blocks[-1]:
             blocks[-1][-1] = (blocks[-1][-1][0], False)
-        statement = re.sub(r"\A(?:then|else|do)\b\s*", "", statement)
+        statement = re.sub(r"\A(?:then|else|do)\b\s*", "", text)
 
         keyword, _, rest = statement.partition(" ")
         if keyword == "if":
@@ -45,9 +51,29 @@ def _list_conditions(before: str) -> list[tuple[str, bool]]:
     return [condition for block in [*blocks, _read_guard(statement)] for condition in block]
 
 
-def _read_guard(text: str) -> list[tuple[str, bool]]:
-    """Return the condition of what follows ``TEST &&`` or ``TEST ||``."""
-    match = re.fullmatch(r"(.*)(&&|\|\|)\s*", text)
+def _list_statements(code: str) -> list[str]:
+    """Split a script, and write each ``case`` as an ``if``."""
+    statements = []
+    subjects = []
+    for text in re.split(r"[;\n]", code.replace("\\\n", " ")):
+        statement = text.strip()
+        if start := re.fullmatch(r"(?:(?:then|else|do) +)?case (.+?) in\b\s*(.*)", statement):
+            subjects.append(start[1])
+            statements += [statement[: statement.index("case")].strip(), "if [ '' ]"]
+            statement = start[2]
+        if subjects and (arm := re.fullmatch(_CASE_ARM, statement)):
+            statements.append("elif " + " || ".join(f"[ {subjects[-1]} = {word} ]" for word in arm[1].split("|")))
+            statement = arm[2]
+        if subjects and statement == "esac":
+            subjects.pop()
+            statement = "fi"
+        statements.append(statement)
+    return statements
+
+
+def _read_guard(text: str) -> _Conditions:
+    """Return the condition of what follows ``TEST &&`` or ``TEST ||``. A step such as ``cd app &&`` succeeds."""
+    match = re.fullmatch(r"(.*)(&&|\|\|)\s*", re.sub(_EARLIER_STEP, "[ true ]", text))
     return [(match[1], match[2] == "&&")] if match else []
 
 
@@ -55,7 +81,7 @@ def _evaluate(condition: str, scripts: str, environment: Mapping[str, str]) -> b
     """Return the outcome of tests that are joined by ``&&`` and ``||``; ``None`` if it is not known."""
     last = re.fullmatch(r"(.*)(&&|\|\|)(.*)", condition)
     if last is None:
-        return _evaluate_test(condition.strip(), scripts, environment)
+        return _evaluate_command(condition.strip(), scripts, environment)
 
     outcomes = [_evaluate(last[1], scripts, environment), _evaluate(last[3], scripts, environment)]
     decisive = last[2] == "||"
@@ -64,37 +90,59 @@ def _evaluate(condition: str, scripts: str, environment: Mapping[str, str]) -> b
     return None if None in outcomes else not decisive
 
 
-def _evaluate_test(command: str, scripts: str, environment: Mapping[str, str]) -> bool | None:
-    test = re.fullmatch(_TEST, command)
+def _evaluate_command(command: str, scripts: str, environment: Mapping[str, str]) -> bool | None:
+    test = re.fullmatch(_TEST, re.sub(r"\A! +(\[\[?|test) ", r"\1 ! ", command))
     try:
-        words = shlex.split(test[1] or test[2] or "") if test else []
+        words = shlex.split(test[1] or test[2] or test[3] or "") if test else []
     except ValueError:  # an open quote
         return None
 
-    match [_expand(word, scripts, environment) for word in words]:
-        case ["-z", str(value)] | ["!", str(value)] | ["!", "-n", str(value)]:
+    # A script tests for .env because it loads that file, so the folder need not be known.
+    if words and os.path.basename(words[-1]) == ".env":
+        return words[0] != "!"
+    return _evaluate_test([_expand(word, scripts, environment) for word in words])
+
+
+def _evaluate_test(words: list[str | None]) -> bool | None:
+    match words:
+        case ["!", *rest]:
+            outcome = _evaluate_test(rest)
+            return None if outcome is None else not outcome
+        case ["-z", str(value)]:
             return not value
-        case ["-n", str(value)] | [str(value)] | ["!", "-z", str(value)]:
+        case ["-n", str(value)] | [str(value)]:
             return bool(value)
-        case [str(left), "=" | "==", str(right)]:
-            return left == right
-        case [str(left), "!=", str(right)]:
-            return left != right
+        case ["-d" | "-e" | "-f" | "-r" | "-s", str(path)]:
+            return os.path.exists(path)
+        case [str(left), "=" | "==" | "!=" as operator, str(right)]:
+            return fnmatchcase(left, right) == (operator != "!=")
     return None
 
 
 def _expand(word: str, scripts: str, environment: Mapping[str, str]) -> str | None:
     variable = re.fullmatch(_VARIABLE, word)
     if variable is None:
-        return word if re.fullmatch(r"[\w.!=-]*", word) else None
+        return word if re.fullmatch(r"[\w./*!=-]*", word) else None
+    value = _find_value(variable[1], scripts, environment)
+    return None if value is None else value or variable[2] or ""
 
-    # The script may have set the variable, as with `STAGE=$1` or `read STAGE`.
-    name = variable[1]
+
+def _find_value(name: str, scripts: str, environment: Mapping[str, str]) -> str | None:
+    """Return a variable's value, which is empty if it is unset; ``None`` if only running the script could tell."""
+    if name.isdigit():
+        return None if re.search(r"\bshift\b|\bset --", scripts) else environment.get(name)
+
+    # One plain assignment, such as `STAGE=${1:-dev}` or make's `STAGE ?= dev`.
+    if plain := re.search(rf"(?m)^(?:export )?{name} *([:?]?)= *\"?([^\s\"]*)\"?$", scripts):
+        others = scripts[: plain.start()] + scripts[plain.end() :]
+        given = _find_value(name, others, environment)
+        return given if given is None or (given and plain[1] == "?") else _expand(plain[2], others, environment)
+
     assignment = rf"\b{name}:?=|\b(?:read|for|unset) .*\b{name}\b"
     in_makefile = rf"(?m)(?:^|export |: ){name} *[:?+]?="
     if re.fullmatch(_SET_BY_SHELL, name) or re.search(assignment, scripts) or re.search(in_makefile, scripts):
         return None
-    # So may a file that is not among the scripts, as in `. "$DIR/lib.sh"`. It rarely replaces the caller's value.
+    # A file that is not among the scripts may set it, as in `. "$DIR/lib.sh"`. It rarely replaces the caller's value.
     if name not in environment and re.search(_UNREAD_SOURCE, scripts):
         return None
-    return environment.get(name) or variable[2] or ""
+    return environment.get(name, "")

@@ -9,6 +9,7 @@ import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
+from itertools import chain, repeat
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.home import user_home
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from .syntax.loaders import DotenvLoader
 
 _SHELL: Final = r"(?:ba|da|k|z)?sh"
-_SOURCING: Final = r"""(?m)(?:^|[;&|({"'@]|\b(?:then|do|cmd:|-c))[ \t-]*(?:source|\.) +([^;&\n]+)"""
+_SOURCING: Final = r"""(?m)(?:^|[;&|(){"'@]|\b(?:then|else|do|cmd:|-c))[ \t-]*(?:source|\.) +([^;&\n]+)"""
 _PIPELINE: Final = r"""(?m)(?<![\w./-])(?:export|env|eval) +(?:[\w=-]+ +)*"?(?:\$+\(|`)([^\n;&]*)"""
 _ENV_FILE_OPTION: Final = r"""--env-file[="',\s]+(\S+)"""
 _COMPUTED: Final = r"""\A["']?[^\s"']*\$+(?:\w+|\{[^}]*\}|\(\w+\))["']?(?:\s|\Z)"""  # as in `. "$ENV_FILE"`
@@ -69,7 +70,7 @@ def find_started_load(
     """Return the line with which a command's own scripts set a variable from the base file.
 
     Args:
-        environment: the command's variables. A line that the script skips because of them does not count.
+        environment: the command's variables. With them, a line counts only if its script is known to reach it.
     """
     file = layout.find_base_file(name)
     scripts = _list_started_scripts(layout, tuple(argv))
@@ -77,15 +78,28 @@ def find_started_load(
         return None
     loads = [load for script in scripts for load in _list_loads(script, file, name)]
     if loads and environment is not None:
-        from .shell_conditions import is_skipped
+        from .shell_conditions import is_reached
 
         code = read_started_code(layout, argv)
         if os.path.basename(argv[0]) == "make":  # it exports the makefile's variables, or expands them itself
             from factorywager.project.survey.tasks.make_recipes import read_makefile
 
             code += "\n" + read_makefile(get_current_directory())
-        loads = [load for load in loads if not is_skipped(load.before, code, environment)]
+        loads = [load for load in loads if is_reached(load.before, code, {**environment, **_map_arguments(load, argv)})]
     return loads[0] if loads else None
+
+
+def _map_arguments(load: ShellLoad, command: Sequence[str]) -> dict[str, str]:
+    """Return ``$1`` to ``$9`` for a load in the typed script. Those of any other script are not known."""
+    path, *arguments = _strip_shell(command)
+    if load.title != format_path(os.path.abspath(path)):
+        return {}
+    return dict(zip("123456789", chain(arguments, repeat("")), strict=False))
+
+
+def _strip_shell(command: Sequence[str]) -> Sequence[str]:
+    """Return a command from its script on, without the ``bash`` of ``bash start.sh``."""
+    return command[1:] if re.fullmatch(_SHELL, os.path.basename(command[0])) and len(command) > 1 else command
 
 
 def read_started_code(layout: DotenvLayout, argv: Sequence[str]) -> str:
@@ -95,7 +109,7 @@ def read_started_code(layout: DotenvLayout, argv: Sequence[str]) -> str:
 
 def find_certain_load(layout: DotenvLayout, command: Sequence[str], name: str) -> ShellLoad | None:
     """Like `find_started_load`, if the command is the script itself, which always loads the value and then uses it."""
-    path = command[1] if re.fullmatch(_SHELL, os.path.basename(command[0])) and len(command) > 1 else command[0]
+    path = _strip_shell(command)[0]
     load = find_started_load(layout, command, name)
     if load is None or load.title != format_path(os.path.abspath(path)):
         return None
