@@ -35,6 +35,7 @@ _LOADS_TEST_FILE = {**TEST_FILE, "settings.py": "env.read_env('.env.test')"}
         (TEST_DEFAULT | {"ci.sh": "set -e\npython -m pytest"}, "sh ci.sh", _WITHHELD),
         (TEST_FILE | {"ci.sh": "set -e\npython -m pytest"}, "sh ci.sh", _WITHHELD),
         (TEST_FILE | {"Makefile": "check: lint\n\tpytest\nlint:\n\truff check"}, "make check", _WITHHELD),
+        (TEST_FILE | {"Makefile": "check: $(SOURCES:.c=.o)\n\tpytest"}, "make check", _WITHHELD),
     ],
 )
 def test_a_withheld_secret_needs_no_warning_if_every_step_has_the_tests_value(

@@ -15,6 +15,7 @@ from factorywager.project.survey.scripts.programs import is_test_step, is_toolin
 _RULE: Final = r"(?m)^([^\s=:][^=:\n]*):(?!:?=)([^#\n]*).*\n((?:\t.*\n|\n|(?:ifn?eq|ifn?def|else|endif)\b.*\n)*)"
 _CONDITIONAL: Final = r"(?ms)^ *if(?:n?eq|n?def)\b.*?^ *endif\b"
 _REFERENCE: Final = r"\$[({][^)}]*[)}]"
+_COMPILED_FILES: Final = r"\$[({]\w+:[^)}]*\.\w+[)}]"  # as in `check: $(SOURCES:.ts=.js)`
 _OTHER_FILE_OPTIONS: Final = ("-C", "-f", "--directory", "--file", "--makefile")
 
 
@@ -35,7 +36,7 @@ def list_recipe_lines(arguments: Sequence[str], directory: str) -> list[str]:
 def runs_only_tests(arguments: Sequence[str], directory: str) -> bool:
     """Whether make runs tests, and at most linters beside them, as for a target such as ``check``."""
     text = read_makefile(directory)
-    recipes = follow_goals(arguments, text)
+    recipes = follow_goals(arguments, re.sub(_COMPILED_FILES, "", text))
     # If make loads a dotenv file, its values may win over those of the tests.
     if ".env" in text or not recipes.is_complete:
         return False
