@@ -34,6 +34,7 @@ def _judge(shop: Checkout, command: str) -> str:
         ("set -a; . ./.env; set +a\npython app.py", REFUSED),
         ("export $(grep ^DB_ .env)\nnode app.js", REFUSED),
         (f"{_EXPORT}\n./upload", WARNED),
+        ("exec sh -c '. ./.env; node app.js'", WARNED),
         ("[ -f .env ] && . ./.env\nsource venv/bin/activate\npython app.py", REFUSED),
         ("if test -f .env; then . ./.env; fi\npython app.py", REFUSED),
         ('ROOT=$(dirname "$0")\necho "starting"; true\n. "$ROOT/.env"\nnode app.js', REFUSED),
@@ -129,11 +130,25 @@ def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, comman
         'if [ "$(uname)" = Plan9 ]; then . ./.env; fi',
         'set -a && true | cat && [ "$1" != live ] && . ./.env',
         "cd . || . ./.env",
+        'case "$1" in a-env) true;; dev|b.env) . ./.env;; esac',
+        'if [ "${SKIP:-0}" -eq 0 ]; then . ./.env; fi',
+        'if [ "$STAGE" != live -a -f ./.env ]; then . ./.env; fi',
+        'FILE=${1:-.env}\nif [ "$FILE" = .env ]; then . ./.env; fi',
+        "echo $(pwd) . -x .env >/dev/null",
+        'if [ "$1" = live ]; then\n  exec printenv DB_HOST\nfi\n. ./.env',
+        'case "$1" in live) printenv DB_HOST; exit;; esac\n. ./.env',
+        "exec 2>&1\n[ -f .env ] || { echo no; exit 1; }\nusage() { exit 0; }\n. ./.env",
+        'load() {\n  case "$1" in live) ;; *) . ./.env ;; esac\n}\nload "$STAGE"',
+        'load() { . ./.env; }\nif [ "$STAGE" != live ]; then load; fi',
+        'function main {\n  [ "$1" = live ] && return\n  . ./.env\n}\nmain "$@"',
+        'if [ "$1" != live ]; then . ./helper.sh; fi',
+        '[ "$1" = live ] || source ./helper.sh',
+        pytest.param(f"case $1 in {'a|' * 1200}live) ;; *) . ./.env;; esac", id="many patterns"),
     ],
 )
 def test_a_conditional_load_is_warned_of_only_if_bash_runs_it(shop: Checkout, script, arguments) -> None:
     files = {".env.production": "DB_HOST=db.example.com\nSTAGE=live", "start.sh": f"{script}\nprintenv DB_HOST"}
-    shop.add(_FILES | files, toml=PRODUCTION)
+    shop.add(_FILES | files | {"helper.sh": ". ./.env"}, toml=PRODUCTION)
     command = ["bash", "start.sh", *arguments.split()]
 
     delivered = shop.deliver(" ".join(command), profiles="production")

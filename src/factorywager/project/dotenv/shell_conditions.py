@@ -5,13 +5,16 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
+from itertools import batched, chain
 from typing import Final
 
 _TEST: Final = r"\[\[? (.*?)(?: \]\]?)?|(.*) \]\]|test (.*)"  # `[[ A && B ]]` arrives in two parts
 _EARLIER_STEP: Final = r"(?:\A|(?<=&&))\s*(?!test )[\w./](?:(?!&&|\|\|)[^\[])*(?=&&)"
 _CASE_ARM: Final = r"\(?([^()]+)\)\s*(.*)"
+_FUNCTION: Final = r"function +([\w-]+)(?: *\(\))? *\{|([\w-]+) *\(\) *\{"
+_ENDING: Final = r"(?:\A|&&|\|\||\{) *(exit\b|return\b|exec +[^\s\d<>&])"
 _VARIABLE: Final = r"\$+\{?(\w+)(?::?-([\w.-]*))?\}?"
 _SET_BY_SHELL: Final = r"BASH\w*|ZSH\w*|OSTYPE|HOSTNAME|E?UID|PWD"
 _UNREAD_SOURCE: Final = r"(?m)(?:^|[;&|{]|\b(?:then|else|do))[ \t]*(?:source|\.) +\"?\$(?!.*(?:/activate|\.env)\b)"
@@ -20,21 +23,28 @@ type _Conditions = list[tuple[str, bool]]  # each test has the outcome that lead
 
 
 def is_reached(before: str, scripts: str, environment: Mapping[str, str]) -> bool:
-    """Return true only if every test that leads to a command is known to do so.
+    """Return true only if every test that leads to a command is known to do so, and the script has not ended.
 
     Args:
         before: its script, up to the command.
         scripts: all code that may have run by then.
         environment: the script's variables, and its arguments under ``1`` to ``9`` if they are known.
     """
-    return all(_evaluate(test, scripts, environment) is outcome for test, outcome in _list_conditions(before))
+
+    def hold(conditions: _Conditions) -> bool:
+        return all(_evaluate(test, scripts, environment) is outcome for test, outcome in conditions)
+
+    *endings, own = _list_conditions(before, scripts)
+    return hold(own) and not any(map(hold, endings))
 
 
-def _list_conditions(before: str) -> _Conditions:
-    """Return the tests on which the next command depends."""
+def _list_conditions(before: str, scripts: str) -> Iterator[_Conditions]:
+    """Yield the tests that lead to each command that ends the script, and last those that lead to the next command."""
     blocks: list[_Conditions] = [[]]
     statement = ""
     for text in _list_statements(before):
+        if ending := re.search(_ENDING, statement):  # the previous one, because the last is the command itself
+            yield [*chain(*blocks), *_read_guard(statement[: ending.start(1)])]
         if re.match(r"(?:else|elif)\b", text) and blocks[-1]:
             blocks[-1][-1] = (blocks[-1][-1][0], False)
         statement = re.sub(r"\A(?:then|else|do)\b\s*", "", text)
@@ -46,9 +56,12 @@ def _list_conditions(before: str) -> _Conditions:
             blocks[-1].append((rest, True))
         elif keyword in ("fi", "}") and len(blocks) > 1:
             blocks.pop()
-        elif brace := re.search(r"(?:\A|&&|\|\||\(\)|\Afunction \S+)\s*(\{)(?!\S)", statement):  # unlike awk's
+        elif function := re.match(_FUNCTION, statement):
+            is_called = re.search(rf'(?m)^{re.escape(function[1] or function[2])}(?: "\$@")?$', scripts)
+            blocks.append([] if is_called else [("unknown", True)])
+        elif brace := re.search(r"(?:\A|&&|\|\|)\s*(\{)(?!\S)", statement):  # unlike awk's
             blocks.append(_read_guard(statement[: brace.start(1)]))
-    return [condition for block in [*blocks, _read_guard(statement)] for condition in block]
+    yield [*chain(*blocks), *_read_guard(statement)]
 
 
 def _list_statements(code: str) -> list[str]:
@@ -73,21 +86,21 @@ def _list_statements(code: str) -> list[str]:
 
 def _read_guard(text: str) -> _Conditions:
     """Return the condition of what follows ``TEST &&`` or ``TEST ||``. A step such as ``cd app &&`` succeeds."""
-    match = re.fullmatch(r"(.*)(&&|\|\|)\s*", re.sub(_EARLIER_STEP, "[ true ]", text))
+    match = re.fullmatch(r"(.*)(&&|\|\|)[^&|]*", re.sub(_EARLIER_STEP, "[ true ]", text))
     return [(match[1], match[2] == "&&")] if match else []
 
 
 def _evaluate(condition: str, scripts: str, environment: Mapping[str, str]) -> bool | None:
     """Return the outcome of tests that are joined by ``&&`` and ``||``; ``None`` if it is not known."""
-    last = re.fullmatch(r"(.*)(&&|\|\|)(.*)", condition)
-    if last is None:
-        return _evaluate_command(condition.strip(), scripts, environment)
-
-    outcomes = [_evaluate(last[1], scripts, environment), _evaluate(last[3], scripts, environment)]
-    decisive = last[2] == "||"
-    if decisive in outcomes:
-        return decisive
-    return None if None in outcomes else not decisive
+    result: bool | None = True
+    for operator, command in batched(["&&", *re.split(r"(&&|\|\|)", condition)], 2, strict=True):
+        outcomes = (result, _evaluate_command(command.strip(), scripts, environment))
+        decisive = operator == "||"
+        if decisive in outcomes:
+            result = decisive
+        else:
+            result = None if None in outcomes else not decisive
+    return result
 
 
 def _evaluate_command(command: str, scripts: str, environment: Mapping[str, str]) -> bool | None:
@@ -98,7 +111,7 @@ def _evaluate_command(command: str, scripts: str, environment: Mapping[str, str]
         return None
 
     # A script tests for .env because it loads that file, so the folder need not be known.
-    if words and os.path.basename(words[-1]) == ".env":
+    if re.fullmatch(r"(?:! )?-[efrs] .*/\.env", " ".join(words)):
         return words[0] != "!"
     return _evaluate_test([_expand(word, scripts, environment) for word in words])
 
@@ -114,8 +127,8 @@ def _evaluate_test(words: list[str | None]) -> bool | None:
             return bool(value)
         case ["-d" | "-e" | "-f" | "-r" | "-s", str(path)]:
             return os.path.exists(path)
-        case [str(left), "=" | "==" | "!=" as operator, str(right)]:
-            return fnmatchcase(left, right) == (operator != "!=")
+        case [str(left), "=" | "==" | "-eq" | "!=" | "-ne" as operator, str(right)]:
+            return fnmatchcase(left, right) == (operator not in ("!=", "-ne"))
     return None
 
 

@@ -25,7 +25,10 @@ if TYPE_CHECKING:
     from .syntax.loaders import DotenvLoader
 
 _SHELL: Final = r"(?:ba|da|k|z)?sh"
-_SOURCING: Final = r"""(?m)(?:^|[;&|(){"'@]|\b(?:then|else|do|cmd:|-c))[ \t-]*(?:source|\.) +([^;&\n]+)"""
+_CASE_PATTERN: Final = r"""(?:^|;;|\bin )[ \t]*\(?[\w*|"'.-]+\)"""
+_SOURCING: Final = (
+    rf"""(?m)(?:^|{_CASE_PATTERN}|[;&|({{"'@]|\b(?:then|else|do|cmd:|-c))[ \t-]*(?:source|\.) +([^;&\n]+)"""
+)
 _PIPELINE: Final = r"""(?m)(?<![\w./-])(?:export|env|eval) +(?:[\w=-]+ +)*"?(?:\$+\(|`)([^\n;&]*)"""
 _ENV_FILE_OPTION: Final = r"""--env-file[="',\s]+(\S+)"""
 _COMPUTED: Final = r"""\A["']?[^\s"']*\$+(?:\w+|\{[^}]*\}|\(\w+\))["']?(?:\s|\Z)"""  # as in `. "$ENV_FILE"`
@@ -42,10 +45,15 @@ _MAX_SCRIPTS: Final = 20
 
 
 class Script(NamedTuple):
-    """Code for a shell, without its comments, and its name in messages."""
+    """Code for a shell, without its comments, and its name in messages.
+
+    Attributes:
+        callers: the scripts through which it is started, each up to its call.
+    """
 
     title: str
     text: str
+    callers: tuple[Script, ...] = ()
 
 
 class ShellLoad(NamedTuple):
@@ -76,23 +84,32 @@ def find_started_load(
     scripts = _list_started_scripts(layout, tuple(argv))
     if file is None or not scripts or any(_may_load_profile(layout, script.text) for script in scripts):
         return None
-    loads = [load for script in scripts for load in _list_loads(script, file, name)]
-    if loads and environment is not None:
-        from .shell_conditions import is_reached
-
-        code = read_started_code(layout, argv)
-        if os.path.basename(argv[0]) == "make":  # it exports the makefile's variables, or expands them itself
-            from factorywager.project.survey.tasks.make_recipes import read_makefile
-
-            code += "\n" + read_makefile(get_current_directory())
-        loads = [load for load in loads if is_reached(load.before, code, {**environment, **_map_arguments(load, argv)})]
-    return loads[0] if loads else None
+    for script in scripts:
+        for load in _list_loads(script, file, name):
+            path = (*script.callers, Script(script.title, load.before))
+            if environment is None or _reaches_end(layout, argv, path, environment):
+                return load
+    return None
 
 
-def _map_arguments(load: ShellLoad, command: Sequence[str]) -> dict[str, str]:
-    """Return ``$1`` to ``$9`` for a load in the typed script. Those of any other script are not known."""
+def _reaches_end(
+    layout: DotenvLayout, argv: Sequence[str], scripts: Sequence[Script], environment: Mapping[str, str]
+) -> bool:
+    """Whether a command is known to get to the end of each of these beginnings of scripts."""
+    from .shell_conditions import is_reached
+
+    code = read_started_code(layout, argv)
+    if os.path.basename(argv[0]) == "make":  # it exports the makefile's variables, or expands them itself
+        from factorywager.project.survey.tasks.make_recipes import read_makefile
+
+        code += "\n" + read_makefile(get_current_directory())
+    return all(is_reached(script.text, code, {**environment, **_map_arguments(script, argv)}) for script in scripts)
+
+
+def _map_arguments(script: Script, command: Sequence[str]) -> dict[str, str]:
+    """Return ``$1`` to ``$9`` for the typed script. Those of any other script are not known."""
     path, *arguments = _strip_shell(command)
-    if load.title != format_path(os.path.abspath(path)):
+    if script.title != format_path(os.path.abspath(path)):
         return {}
     return dict(zip("123456789", chain(arguments, repeat("")), strict=False))
 
@@ -193,7 +210,7 @@ def _list_loads(script: Script, file: DotenvFile, name: str) -> Iterator[ShellLo
         for match in re.finditer(pattern, text):
             if not _is_own_file(file, match[1]) or not _selects(match[1], name):
                 continue
-            command = re.sub(r"\A.*?(?=source|\.|export|env|eval)", "", match[0], count=1)
+            command = re.sub(rf"\A(?:{_CASE_PATTERN})?.*?(?=source|\.|export|env|eval)", "", match[0], count=1)
             before = text[: match.end() - len(command)]
             # A script that tests or saves the variable first means to keep it.
             if re.search(_QUOTED, before) or re.search(rf'(?:-[nz] +|=)"?\$\{{?{name}\b', before):
@@ -251,10 +268,11 @@ def _list_started_scripts(_layout: DotenvLayout, argv: tuple[str, ...]) -> list[
 
     seen = set()
     for script in scripts:  # the list grows
-        for word in re.findall(_PROGRAM, script.text):
-            path = os.path.abspath(word)
+        for call in re.finditer(_PROGRAM, script.text):
+            path = os.path.abspath(call[1])
             if path not in seen and len(scripts) < _MAX_SCRIPTS and (text := _read_shell_script(path)):
-                scripts.append(Script(format_path(path), text))
+                caller = Script(script.title, script.text[: call.start(1)])
+                scripts.append(Script(format_path(path), text, (*script.callers, caller)))
             seen.add(path)
     return scripts
 
