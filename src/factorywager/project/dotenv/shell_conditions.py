@@ -5,21 +5,36 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from fnmatch import fnmatchcase
 from itertools import batched, chain
 from typing import Final
 
+from factorywager.model.named_tuple import NamedTuple
+
 _TEST: Final = r"\[\[? (.*?)(?: \]\]?)?|(.*) \]\]|test (.*)"  # `[[ A && B ]]` arrives in two parts
-_EARLIER_STEP: Final = r"(?:\A|(?<=&&))\s*(?!test )[\w./](?:(?!&&|\|\|)[^\[])*(?=&&)"
+_QUESTION: Final = r"(?:test|command|which|type|hash|\w+_\w+)\b"  # the last is a function, such as `is_local`
+_EARLIER_STEP: Final = rf"(?:\A|(?<=&&))\s*(?!{_QUESTION})(?=[\w./])(?:(?!&&|\|\||grep )[^\[])*(?=&&)"
 _CASE_ARM: Final = r"\(?([^()]+)\)\s*(.*)"
 _FUNCTION: Final = r"function +([\w-]+)(?: *\(\))? *\{|([\w-]+) *\(\) *\{"
-_ENDING: Final = r"(?:\A|&&|\|\||\{) *(exit\b|return\b|exec +[^\s\d<>&])"
+_ENDING: Final = r"(?:\A|&&|\|\||\{) *(?:\w+=\S* +)*(exit(?: 0| \$\?)?\Z|return(?: 0)?\Z|exec +[^\s\d<>&])"
 _VARIABLE: Final = r"\$+\{?(\w+)(?::?-([\w.-]*))?\}?"
 _SET_BY_SHELL: Final = r"BASH\w*|ZSH\w*|OSTYPE|HOSTNAME|E?UID|PWD"
 _UNREAD_SOURCE: Final = r"(?m)(?:^|[;&|{]|\b(?:then|else|do))[ \t]*(?:source|\.) +\"?\$(?!.*(?:/activate|\.env)\b)"
 
 type _Conditions = list[tuple[str, bool]]  # each test has the outcome that leads to the command
+
+
+class _Block(NamedTuple):
+    """An ``if``, a function or a pair of braces.
+
+    Attributes:
+        endings: its commands that end the script, such as ``exec``, each with all of its conditions.
+    """
+
+    conditions: _Conditions
+    endings: list[tuple[str, _Conditions]]
+    function: str = ""
 
 
 def is_reached(before: str, scripts: str, environment: Mapping[str, str]) -> bool:
@@ -31,44 +46,67 @@ def is_reached(before: str, scripts: str, environment: Mapping[str, str]) -> boo
         environment: the script's variables, and its arguments under ``1`` to ``9`` if they are known.
     """
 
-    def hold(conditions: _Conditions) -> bool:
-        return all(_evaluate(test, scripts, environment) is outcome for test, outcome in conditions)
+    def meet(conditions: _Conditions) -> list[bool | None]:
+        outcomes = ((_evaluate(test, scripts, environment), wanted) for test, wanted in conditions)
+        return [None if outcome is None else outcome is wanted for outcome, wanted in outcomes]
 
-    *endings, own = _list_conditions(before, scripts)
-    return hold(own) and not any(map(hold, endings))
+    blocks = _read_blocks(before)
+    for command, conditions in chain.from_iterable(block.endings for block in blocks):
+        met = meet(conditions)
+        # An `exit` that may not happen is usually for `--help` or a failed check, and not instead of the command.
+        if False not in met and (None not in met or not command.startswith("exit")):
+            return False
+    functions = [block.function for block in blocks if block.function]
+    return all(meet(_list_conditions(blocks))) and all(_is_called(name, scripts, environment) for name in functions)
 
 
-def _list_conditions(before: str, scripts: str) -> Iterator[_Conditions]:
-    """Yield the tests that lead to each command that ends the script, and last those that lead to the next command."""
-    blocks: list[_Conditions] = [[]]
+def _is_called(function: str, scripts: str, environment: Mapping[str, str]) -> bool:
+    """Whether a function is called outside of any block, and without arguments that would hide the script's."""
+    call = re.search(rf'(?m)^{function}(?: "\$@")?$', scripts)
+    return call is not None and is_reached(scripts[: call.start()], scripts[: call.start()], environment)
+
+
+def _list_conditions(blocks: list[_Block]) -> _Conditions:
+    return [condition for block in blocks for condition in block.conditions]
+
+
+def _read_blocks(before: str) -> list[_Block]:
+    """Return the blocks that enclose the next command."""
+    blocks = [_Block([], [])]
     statement = ""
     for text in _list_statements(before):
+        top = blocks[-1]
         if ending := re.search(_ENDING, statement):  # the previous one, because the last is the command itself
-            yield [*chain(*blocks), *_read_guard(statement[: ending.start(1)])]
-        if re.match(r"(?:else|elif)\b", text) and blocks[-1]:
-            blocks[-1][-1] = (blocks[-1][-1][0], False)
+            top.endings.append((ending[1], _list_conditions(blocks) + _read_guard(statement[: ending.start(1)])))
+        if re.match(r"(?:else|elif)\b", text) and top.conditions:
+            top.conditions[-1] = (top.conditions[-1][0], False)
         statement = re.sub(r"\A(?:then|else|do)\b\s*", "", text)
 
         keyword, _, rest = statement.partition(" ")
-        if keyword == "if":
-            blocks.append([(rest, True)])
-        elif keyword == "elif":
-            blocks[-1].append((rest, True))
+        if keyword == "elif":
+            top.conditions.append((rest, True))
         elif keyword in ("fi", "}") and len(blocks) > 1:
             blocks.pop()
-        elif function := re.match(_FUNCTION, statement):
-            is_called = re.search(rf'(?m)^{re.escape(function[1] or function[2])}(?: "\$@")?$', scripts)
-            blocks.append([] if is_called else [("unknown", True)])
-        elif brace := re.search(r"(?:\A|&&|\|\|)\s*(\{)(?!\S)", statement):  # unlike awk's
-            blocks.append(_read_guard(statement[: brace.start(1)]))
-    yield [*chain(*blocks), *_read_guard(statement)]
+            blocks[-1].endings.extend([] if top.function else top.endings)
+        elif block := _open_block(statement):
+            blocks.append(block)
+    return [*blocks, _Block(_read_guard(statement), [])]
+
+
+def _open_block(statement: str) -> _Block | None:
+    if statement.startswith("if "):
+        return _Block([(statement.removeprefix("if "), True)], [])
+    if function := re.match(_FUNCTION, statement):
+        return _Block([], [], function[1] or function[2])
+    brace = re.search(r"(?:\A|&&|\|\|)\s*(\{)(?!\S)", statement)  # unlike awk's
+    return _Block(_read_guard(statement[: brace.start(1)]), []) if brace else None
 
 
 def _list_statements(code: str) -> list[str]:
     """Split a script, and write each ``case`` as an ``if``."""
     statements = []
     subjects = []
-    for text in re.split(r"[;\n]", code.replace("\\\n", " ")):
+    for text in re.split(r"[;\n]", code.replace("\\\n", " ").replace("()\n{", "() {")):
         statement = text.strip()
         if start := re.fullmatch(r"(?:(?:then|else|do) +)?case (.+?) in\b\s*(.*)", statement):
             subjects.append(start[1])
