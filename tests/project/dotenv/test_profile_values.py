@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from fnmatch import fnmatchcase
 
 import pytest
@@ -131,4 +132,5 @@ def test_a_shell_with_a_profile_is_warned_if_the_makefile_does_not_include_the_p
 ) -> None:
     shop.add({".env": "PORT=80", ".env.production": "PORT=81", "Makefile": makefile}, f"{NEXT} make", toml=PRODUCTION)
     shop.deliver(profiles="production", is_for_run=False).assert_messages(message)
-    shop.deliver("make", profiles="production").assert_messages()
+    # On Windows, make does not get the profile's values either.
+    shop.deliver("make", profiles="production").assert_messages(message if os.name == "nt" else None)
