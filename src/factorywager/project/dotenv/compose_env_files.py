@@ -30,18 +30,22 @@ def list_replaced_variables(layout: DotenvLayout, argv: Sequence[str], environme
     if name_script_reader(layout, environment):
         return set()
 
-    # Bun and launchers such as `pipenv run` may load .env first.
-    step = find_certain_step(argv)
-    if step is None or "run" in step.launchers or os.path.basename(argv[0]).startswith("bun"):
-        return set()
-
     # All steps share the environment, so none of them may need the value of .env.
-    paths_by_step = [_list_env_files(inner, environment) for inner in list_literal_steps(step) or [step]]
-    if not all(paths_by_step):
+    paths_by_step = [_list_env_files(step, environment) for step in _list_steps(argv)]
+    if not paths_by_step or not all(paths_by_step):
         return set()
     secrets = set.intersection(*(_list_set_variables(layout, paths) for paths in paths_by_step))
     base_files = [file for file in layout.imported if file.mode is None]
     return secrets | {name for file in base_files for name in file.lines if name not in layout.table.variables}
+
+
+def _list_steps(argv: Sequence[str]) -> list[Step]:
+    """Return what a command runs; nothing if that is not known."""
+    # Bun and launchers such as `pipenv run` may load .env first.
+    step = find_certain_step(argv)
+    if step is None or "run" in step.launchers or os.path.basename(argv[0]).startswith("bun"):
+        return []
+    return list_literal_steps(step) or [step]
 
 
 def _list_set_variables(layout: DotenvLayout, paths: Sequence[str]) -> set[str]:

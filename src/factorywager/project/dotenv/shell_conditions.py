@@ -7,7 +7,7 @@ import re
 import shlex
 from collections.abc import Mapping
 from fnmatch import fnmatchcase
-from itertools import batched, chain
+from itertools import batched
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -45,19 +45,29 @@ def is_reached(before: str, scripts: str, environment: Mapping[str, str]) -> boo
         scripts: all code that may have run by then.
         environment: the script's variables, and its arguments under ``1`` to ``9`` if they are known.
     """
-
-    def meet(conditions: _Conditions) -> list[bool | None]:
-        outcomes = ((_evaluate(test, scripts, environment), wanted) for test, wanted in conditions)
-        return [None if outcome is None else outcome is wanted for outcome, wanted in outcomes]
-
     blocks = _read_blocks(before)
-    for command, conditions in chain.from_iterable(block.endings for block in blocks):
-        met = meet(conditions)
-        # An `exit` that may not happen is usually for `--help` or a failed check, and not instead of the command.
-        if False not in met and (None not in met or not command.startswith("exit")):
+    if _meets(_list_conditions(blocks), scripts, environment) is not True:
+        return False
+    if any(_may_end(*ending, scripts, environment) for block in blocks for ending in block.endings):
+        return False
+    return all(_is_called(block.function, scripts, environment) for block in blocks if block.function)
+
+
+def _meets(conditions: _Conditions, scripts: str, environment: Mapping[str, str]) -> bool | None:
+    """Whether each test has its outcome; ``None`` if it is not known."""
+    is_known = True
+    for test, wanted in conditions:
+        outcome = _evaluate(test, scripts, environment)
+        if outcome is (not wanted):
             return False
-    functions = [block.function for block in blocks if block.function]
-    return all(meet(_list_conditions(blocks))) and all(_is_called(name, scripts, environment) for name in functions)
+        is_known &= outcome is not None
+    return True if is_known else None
+
+
+def _may_end(command: str, conditions: _Conditions, scripts: str, environment: Mapping[str, str]) -> bool:
+    is_met = _meets(conditions, scripts, environment)
+    # An `exit` that may not happen is usually for `--help` or a failed check, and not for another environment.
+    return not command.startswith("exit") if is_met is None else is_met
 
 
 def _is_called(function: str, scripts: str, environment: Mapping[str, str]) -> bool:
