@@ -142,10 +142,11 @@ def test_quick_tests_can_be_collected_on_macos(darwin_like: DarwinLike) -> None:
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.timeout(2 * PATIENCE)
 def test_quick_tests_can_be_collected_on_windows(wine: Wine) -> None:
     environment = {"PYTHONPATH": ";".join(map(wine.path, (TESTS, ROOT, ROOT / "src")))}
     modules = "\n".join(_list_modules(TESTS, "win32"))
-    done = wine.python("-c", IMPORT_ALL, env=environment, stdin=modules.encode(), within=280)
+    done = wine.python("-c", IMPORT_ALL, env=environment, stdin=modules.encode(), within=PATIENCE)
     assert done.status == 0, done.err
 
 
