@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .dotenv.missing_files import may_be_server
 from .hints import format_project_command
 from .manifest.deployed_profiles import is_deployed_profile
 from .team.entries import find_source
@@ -21,7 +20,7 @@ def advise_sharing(resolver: Resolver, names: Sequence[str]) -> str | None:
     A value that is stored on a server hides the team's, and its line in a committed file stops the next pull.
     """
     manifest = resolver.manifest
-    if not names or not is_deployed_profile(manifest.profiles[-1]) or not may_be_server(resolver.dotenv.layouts):
+    if not names or not is_deployed_profile(manifest.profiles[-1]):
         return None
     if any(find_source(manifest, manifest.declarations[name], "team") is None for name in names):
         return None
@@ -29,4 +28,4 @@ def advise_sharing(resolver: Resolver, names: Sequence[str]) -> str | None:
     name = names[0] if len(names) == 1 else "NAME"
     store = format_project_command(resolver, "set", name)
     share = format_project_command(resolver, "team push", name)
-    return f"in a member's own checkout, run `{store}` and `{share}`, commit and push; then pull on the server"
+    return f"on a developer's computer, run `{store}` and `{share}`, then commit, and pull on the server"

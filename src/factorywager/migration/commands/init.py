@@ -122,8 +122,7 @@ def _warn_of_dropped_profiles(session: Session, drafts: DeclarationDrafts, draft
         if dropped:
             session.output.warning(
                 f"these profiles of {file} were not taken over, only the names of their variables: "
-                f'{", ".join(dropped)}; to keep one, add `[profiles.NAME]` with `inherits = ["default"]` to '
-                "factorywager.toml"
+                f"{', '.join(dropped)}; to keep one, add `[profiles.NAME]` to factorywager.toml"
             )
 
 

@@ -162,6 +162,7 @@ def _simulate_delivery(
 
     warnings: list[str] = []
     resolver = open_resolver(operations, project)
+    resolver.destination = "host"  # so that a profile inherits, as from the plaintext files that this is compared with
     try:
         imported = {name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.layout_by_variable}
         # Each secret is checked in its own folder, and all apps together at the root.

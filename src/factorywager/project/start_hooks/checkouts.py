@@ -17,7 +17,7 @@ from factorywager.project.folder_services import (
     plan_service_record,
 )
 from factorywager.project.location import MANIFEST_NAME, is_within, may_have_project
-from factorywager.project.manifest.deployed_profiles import format_server_option
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.ownership.guard import ServiceGuard, find_ownership
 from factorywager.project.project import Project, load_project
 from factorywager.system.repositories import find_worktree_root, list_search_path
@@ -43,10 +43,9 @@ def plan_project_records(project: Project) -> list[ManifestChange]:
 
 
 def advise_setup(project: Project) -> str:
-    """Say how a checkout gets on record. After a plain `fw setup`, a server would get development's secrets."""
-    is_imported = project.manifest.dotenvs or project.manifest.members
-    option = format_server_option(project.profiles) if is_imported else ""
-    return f"run `fw setup` (on a server, with `{option}`)" if option else "run `fw setup`"
+    """Say how a checkout gets on record. Without its profile, a server would get the example's settings."""
+    profiles = [profile for profile in project.manifest.profiles if profile != DEFAULT_PROFILE]
+    return f"run `fw setup --profile {','.join(profiles)}`" if profiles else "run `fw setup`"
 
 
 def is_in_own_checkout(directory: str) -> bool:

@@ -1,4 +1,4 @@
-"""The values that a start hook's program goes without. A hook cannot stop it, so it still gets all the others."""
+"""The values that a start hook's program goes without. Unless it is deployed, it still gets all the others."""
 
 from __future__ import annotations
 

@@ -91,20 +91,21 @@ def _imitate_jwt(value: str) -> str | None:
         return None
 
     algorithm, now = str(header.get("alg")), int(time.time())
-    head = _encode_json({"alg": algorithm if _ALGORITHM.fullmatch(algorithm) else "HS256", "typ": "JWT"})
+    head = encode_json({"alg": algorithm if _ALGORITHM.fullmatch(algorithm) else "HS256", "typ": "JWT"})
     known = {"iss": "fw", "sub": "fw", "aud": "fw", "iat": now, "exp": now + _YEAR}
     imitation = {name: text for name, text in known.items() if name in claims}
     if claims.get("role") in _ROLES:
         imitation["role"] = claims["role"]
 
-    start = f"{head}.{_encode_json({'jti': '', **imitation})}."
+    start = f"{head}.{encode_json({'jti': '', **imitation})}."
     if (len(value) - len(start)) % 4 == 1:  # no base64 text has such a length
-        start = f"{head}.{_encode_json({'jti': '0', **imitation})}."
+        start = f"{head}.{encode_json({'jti': '0', **imitation})}."
     size = max((len(value) - len(start)) * 3 // 4, _MIN_RANDOM_LENGTH)
     return start + _encode_base64(token_bytes(size))
 
 
-def _encode_json(document: object) -> str:
+def encode_json(document: object) -> str:
+    """Return a segment of a JWT."""
     return _encode_base64(json.dumps(document, separators=(",", ":")).encode())
 
 

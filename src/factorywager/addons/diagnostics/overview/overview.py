@@ -53,7 +53,6 @@ class OverviewFields(NamedTuple):
         protected: the secrets that need a passphrase or a hardware key; see `OverviewBuilder.load_protected`.
         missing: variables that the project requires and that no source has.
         setup_command: asks for their values.
-        server_clause: what a server does instead; see `exempt_servers`.
         unshared: the entries that `fw team push` would add to the team file.
         push_command: shares them.
         failures: sources that could not be read, each with the reason.
@@ -92,7 +91,6 @@ class OverviewFields(NamedTuple):
     protected: Set[Ref] = frozenset()
     missing: Sequence[str] = ()
     setup_command: str = "fw setup"
-    server_clause: str = ""
     unshared: Sequence[Ref] = ()
     push_command: str = "fw team push"
     failures: Sequence[str] = ()

@@ -56,8 +56,7 @@ def list_notes(overview: Overview, *, verbose: bool = False) -> list[str]:
 def describe_missing(overview: Overview) -> list[str]:
     """A note on the required variables that have no value."""
     names = join_first(overview.missing, _MAX_LISTED)
-    advice = f"Run `{overview.setup_command}` to enter the values{overview.server_clause}"
-    return [f"Missing: {names}. {advice}."] if names else []
+    return [f"Missing: {names}. Run `{overview.setup_command}` to enter the values."] if names else []
 
 
 def _describe_unshared(overview: Overview) -> list[str]:

@@ -136,7 +136,7 @@ def change_start_hook(
 
 
 def update_start_hooks(session: Session) -> None:
-    """Replace the hooks that 1.6.0 has installed. `running.changes` calls it when one of them asks."""
+    """Replace the hooks that an earlier version has installed. `running.changes` calls it when one of them asks."""
     if session.dry_run:
         return
     for runtime in RUNTIMES:
@@ -144,7 +144,7 @@ def update_start_hooks(session: Session) -> None:
             load_hook(runtime).update_hooks()
         except FactoryWagerError as error:
             session.output.warning(
-                f"installs may inherit secrets, because a start hook could not be updated: {error.message}; "
+                f"an outdated start hook could not be updated: {error.message}; "
                 f"run `fw integrate {runtime}` where it is used"
             )
 

@@ -30,6 +30,8 @@ QUOTING_PATTERN: str = ""
 MARK = "TURBO_FW_STARTED"
 LOADED = "TURBO_FW_LOADED"
 PLACE = "FW_STARTED_IN"
+CAN_STOP = "FW_HOOK_CAN_STOP"
+EXIT_STATUS = "FW_EXIT_STATUS"
 OFF = "off"
 
 TIMEOUT = 30  # seconds; fw gives up on a store before that
@@ -150,6 +152,8 @@ def load_secrets(current: str, script: str, *, always: bool) -> None:
         return
     for entry in os.fsdecode(answer).split("\0")[:-1]:
         variable, is_set, value = entry.partition("=")
+        if variable == EXIT_STATUS:
+            os._exit(int(value))  # Python would report `SystemExit` as a fatal error in `site`
         os.environ.pop(variable, None)
         if is_set:
             os.environ[variable] = value
@@ -194,7 +198,7 @@ def list_parents(folder: str) -> "list[str]":
 
 def ask_fw(command: "list[str]", folder: str) -> bytes:
     """Return the output of a command that succeeds. Importing `subprocess` takes longer than fw's daemon to answer."""
-    variables = {**os.environ, MARK: OFF}  # for the programs that fw runs
+    variables = {**os.environ, MARK: OFF, CAN_STOP: "1"}  # the mark is for the programs that fw runs
     if sys.platform == "win32":
         return ask_on_windows(command, folder, variables)
     import select

@@ -106,7 +106,10 @@ def _ask_about_line(
     fact = f"{app_line.file.format_location(name)} has {kind} value for {name}."
     write_stderr(escape_text(fact))  # unlike a note, --quiet does not hide it
 
-    question = "Discard it for the team's?" if is_shared else "Discard it for the one in your store?"
+    replacement = "the team's" if is_shared else "the one in your store"
+    if resolver.manifest.has_selected_profile:  # the line may be development's
+        replacement += f" ({resolver.manifest.profiles[-1]})"
+    question = f"Discard it for {replacement}?"
     if is_shared and _can_keep(resolver, app_line):
         return ask_team_question(session, f"{question} (mine stores it for you only)")
     return "team" if session.prompts.confirm(question) else None

@@ -149,6 +149,6 @@ def describe_typed_line(typed: AppLine) -> VariableWarning:
 def _describe_retired(resolver: Resolver, names: Sequence[str]) -> str:
     from factorywager.project.hints import format_project_command
 
-    # Without its profile, the command would turn a server's clone into a developer's checkout.
+    # Without its profile, the command would give a server the example's settings.
     setup = format_project_command(resolver, "setup") if resolver.manifest.has_selected_profile else "fw setup"
     return f"your dotenv files still use {join_first(names)}, which the team has renamed or deleted; run `{setup}`"

@@ -167,14 +167,13 @@ class Arrivals:
 
 def describe_unlinked(root: Resolver, undelivered: Sequence[Undelivered]) -> Iterator[VariableWarning]:
     """Yield a warning for each variable that `fw setup` would deliver."""
-    from factorywager.project.dotenv.missing_files import exempt_servers
     from factorywager.project.hints import format_project_command
 
     folders: dict[str, list[str]] = {}
     for directory, name, remedy in undelivered:
         if remedy == "setup":
             folders.setdefault(name, []).append(format_path(directory))
-    advice = f"run `{format_project_command(root, 'setup')}`{exempt_servers(root.dotenv.layouts)}"
+    advice = f"run `{format_project_command(root, 'setup')}`"
     for name, apps in folders.items():
         yield VariableWarning(name, partial(_describe_unlinked, join_first(apps), advice))
 

@@ -100,8 +100,17 @@ class MemberDelivery:
         self._folders.references.loaders_to_preload.add(LOADERS["dotenv"])
         self.preloaded_apps = len(arrivals.preloaded)
 
+    def _is_deployed(self, member: Resolver) -> bool:
+        """Whether the command may deploy this app. A developer may work on one app, and lack the others' secrets."""
+        if self._request.is_hook or not member.manifest.has_selected_profile:
+            return False
+        from factorywager.project.profile_inheritance import is_deploying
+
+        router = self._folders.router
+        return is_deploying(member) and router.may_start_app(member.project.directory, member.project.root)
+
     def _read_unimported_member(self, member: Resolver) -> Flow[dict[str, str]]:
-        """Return the values of a member without dotenv files. Its problems must not stop the other apps."""
+        """Return the values of a member without dotenv files. In development, its problems stop no other app."""
         request = self._request
         names = []
         for name in member.list_own_variables(self._resolver.manifest):
@@ -112,9 +121,12 @@ class MemberDelivery:
         self._folders.reader.declared.update(names)
         self._resolver.dotenv.watched += member.project.existing_paths
 
+        is_deployed = self._is_deployed(member)
         try:
-            values = yield from self._folders.reader.resolve_values(member, names)
+            values = yield from self._folders.reader.resolve_values(member, names, is_deployed=is_deployed)
         except FactoryWagerError as error:
+            if is_deployed:
+                raise
             request.warn(f"{format_path(member.project.directory)}: {join_hint(error)}")
             return {}
         self._folders.reader.secrets.extend(values.items())
@@ -138,7 +150,7 @@ class MemberDelivery:
             if member.manifest.has_selected_profile or not _is_overridden_by_line(member, name):
                 names.append(name)
 
-        values = yield from self._folders.reader.resolve_values(member, names)
+        values = yield from self._folders.reader.resolve_values(member, names, is_deployed=self._is_deployed(member))
         self._folders.reader.secrets.extend(values.items())
         self.stored_names += values
         return values

@@ -17,7 +17,7 @@ HEADER: Final = (
 )
 # For a file that the manifest does not list, and that `setup` has adopted.  A mere copy of a listed file lacks it.
 ADOPTED_HEADER: Final = (HEADER[0], "# Do not upload this file. Keep this line: it tells fw to read the file.")
-# For a file in a clone that was not set up for development, which has got the lines of a profile's secrets.
+# For a file that has got the lines of a deployment's secrets, and none of development's.
 PROFILE_HEADER: Final = (HEADER[0], "# Do not upload this file. Keep this line: it tells fw that this is a deployment.")
 # `remove_header` looks for exact lines, so this has every wording that a release has written.
 KNOWN_LINES: Final = (
