@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import (
     AccessDeniedError,
@@ -25,6 +25,9 @@ from factorywager.operations.follow import read, reject_reserved_service
 from factorywager.project.manifest.compiled import Declaration, Manifest
 
 from .source import SourceAnswer
+
+if TYPE_CHECKING:
+    from .search import ChainLookup
 
 # These stores read a service in one request, so a second spelling costs nothing.
 _BULK_READ_STORES: Final = ("k8s", "doppler", "infisical")
@@ -170,6 +173,21 @@ class StoreSource:
                 value.wipe()
             raise
         return answer._replace(failures=failures, services=services)
+
+    def is_from_branch(self, variable: str) -> bool:
+        """Whether `read` has taken a variable from a main branch's team file, and not from `operations`."""
+        return False
+
+    def group_by_version(
+        self, declarations: Collection[Declaration], deadline: Deadline
+    ) -> Flow[Sequence[tuple[Operations, Collection[Declaration]]]]:
+        """Return each version of the store from which `read` takes some of these variables, with those."""
+        yield from ()
+        return [(self.operations, declarations)]
+
+    def warn_of_replaced(self, lookups: Collection[ChainLookup]) -> Flow[None]:
+        """Warn if the store has had newer values than these. Only `DeployedTeamSource` can tell."""
+        yield from ()
 
     def _plan_reads(self, declarations: Iterable[Declaration]) -> list[tuple[str, list[Declaration]]]:
         """Return the services to read, each with its variables. In an app, they do not all have the same order."""

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from factorywager.stores.store import Terms
     from factorywager.stores.team.advice import CheckoutAdvice
     from factorywager.stores.team.checkout import Purpose, Readers, TeamCheckout
+    from factorywager.stores.team.rollback import BranchVersion
     from factorywager.stores.team.store import TeamStore
 
 T = TypeVar("T")
@@ -39,6 +40,18 @@ def find_replaced_values(
         return {}
     return (
         yield from _ask_checkout(team, lambda checkout, terms: checkout.find_replaced_values(values, purpose, terms))
+    )
+
+
+def find_superseded_entries(team: Operations, refs: Collection[Ref]) -> Flow[set[Ref]]:
+    """See `TeamCheckout.find_superseded_entries`."""
+    return _ask_checkout(team, lambda checkout, terms: checkout.find_superseded_entries(refs, terms))
+
+
+def find_branch_versions(team: Operations, entries: Mapping[str, Sequence[Ref]]) -> Flow[dict[str, BranchVersion]]:
+    """See `MainBranches.find_versions`."""
+    return team.internally("compared with the main branch").administer(
+        Verb.STATUS, lambda store, terms: cast("TeamStore", store).main_branches.find_versions(entries, terms)
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from factorywager.system.files.reading import may_be_planted
@@ -48,13 +48,42 @@ def read_long_branches(path: str) -> dict[bytes, bool]:
     return {raw: branch.is_main for raw, branch in read_versions(top, branches, [path]).items()}
 
 
+def list_differing_branches(files: Mapping[str, bytes]) -> list[Branch]:
+    """Return the main branches, the fetched ones first; none if they all have these contents at these paths.
+
+    Every start of a deployment asks this, so it takes only two git calls.
+    """
+    top = _find_repository(next(iter(files)))
+    if top is None:
+        return []
+    from factorywager.system.branches import list_long_branches
+    from factorywager.system.git import parse_blobs, run_git
+
+    branches = [branch for branch in list_long_branches(top) if branch.is_main]
+    names = "".join(f"{branch.format_blob_name(path)}\n" for branch in branches for path in files)
+    blobs = parse_blobs(run_git(top, "cat-file", "--batch", stdin=os.fsencode(names)) or b"")
+    return [] if {*blobs.values()} <= {*files.values()} else branches
+
+
+def read_branch_history(branch: Branch, paths: Sequence[str]) -> TeamFileContents:
+    """Return the lines that these files have had on one branch, as far as the clone has its history."""
+    from factorywager.system.branch_files import read_past_versions
+
+    versions = read_past_versions(branch.worktree, [branch.ref], paths)
+    return _decode_rows(dict.fromkeys(row for raw in versions for row in raw.splitlines()))
+
+
 def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
     """Return the lines that these files have had in git. Anybody who can commit may have added one."""
     from factorywager.system.branch_files import read_added_lines
 
     top = _find_repository(paths[0])
-    rows = [*filter(parse_line_names, read_added_lines(top, paths) if top else ())]
-    return decode_team_file(b"\n".join(rows)) if rows else TeamFileContents((), {})
+    return _decode_rows(read_added_lines(top, paths) if top else ())
+
+
+def _decode_rows(rows: Iterable[bytes]) -> TeamFileContents:
+    raw = b"\n".join(filter(parse_line_names, rows))
+    return decode_team_file(raw) if raw else TeamFileContents((), {})
 
 
 def list_unsettled_lines(contents: TeamFileContents) -> dict[str, set[str]]:

@@ -1,0 +1,165 @@
+"""`MainBranches`: finds the entries that a main branch has replaced since the checked-out commit.
+
+The lines' IDs are not encrypted, so a branch's file is opened only if it claims to have a successor. The claim counts
+once that line is authenticated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from factorywager.errors import AccessDeniedError, CanceledError, StoreError
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.stores.store import Terms
+
+from .file import TeamFileContents, TeamLine
+from .history import list_differing_branches
+from .profiles import MAIN, find_profile, locate_profile_file
+
+if TYPE_CHECKING:
+    from .branch_store import BranchStore
+    from .main_access import MainAccess
+
+_LISTED_CHANGES: Final = 12  # the predecessors that `link_to_predecessors` gives a line
+
+
+class BranchVersion(NamedTuple):
+    """Where a variable is read instead of the checkout.
+
+    Attributes:
+        is_newer: whether the value is another one. If not, the branch only has it under a newer key.
+        error: why the newer value cannot be read, so that the checkout's stays.
+    """
+
+    store: BranchStore
+    is_newer: bool = False
+    error: StoreError | None = None
+
+
+class MainBranches:
+    """Compares a checkout with its repository's main branches, as of the last fetch."""
+
+    def __init__(self, main: MainAccess) -> None:
+        self._main = main
+        self._compared: tuple[Mapping[str, bytes], Sequence[BranchStore]] = {}, ()  # a workspace's apps share it
+
+    def find_versions(self, entries: Mapping[str, Sequence[Ref]], terms: Terms) -> Flow[dict[str, BranchVersion]]:
+        """Return the version of each variable that the checkout's files do not answer for.
+
+        Args:
+            entries: by variable, the entries that may hold it, strongest first.
+
+        Raises:
+            StoreError: the checkout's files cannot be read.
+        """
+        profiles = {find_profile(service) for service in {ref.service for refs in entries.values() for ref in refs}}
+        branches = yield from self._open_differing(profiles, terms)
+        if not branches:
+            return {}
+
+        files: dict[str, _ServiceFiles] = {}
+        versions = {}
+        for variable, refs in entries.items():
+            present = []
+            for ref in refs:
+                if ref.service not in files:
+                    files[ref.service] = yield from self._read_service(ref.service, branches, terms)
+                if files[ref.service].own.current_lines(ref, ""):
+                    present.append(ref)
+            ref = (present or refs)[0]
+            if (version := (yield from _find_version(files[ref.service], ref, terms))) is not None:
+                versions[variable] = version
+        return versions
+
+    def _open_differing(self, profiles: set[str], terms: Terms) -> Flow[Sequence[BranchStore]]:
+        path = self._main.path
+        files = {path: (yield from self._main.read_bytes(terms))}
+        for profile in profiles - {MAIN}:
+            access = yield from self._main.select(f"/{profile}", terms)
+            files[locate_profile_file(path, profile)] = yield from access.read_bytes(terms)
+
+        if files != self._compared[0]:
+            stores = []
+            for branch in (yield Work(lambda: list_differing_branches(files), terms.deadline)):
+                from .branch_store import BranchStore
+
+                stores.append(BranchStore(self._main, branch))
+            self._compared = files, stores
+        return self._compared[1]
+
+    def _read_service(self, service: str, branches: Sequence[BranchStore], terms: Terms) -> Flow[_ServiceFiles]:
+        access = yield from self._main.select(service, terms)
+        try:
+            key = next(iter((yield from access.unlock(terms)).keys))
+        except AccessDeniedError:  # this user's key may be newer than the commit
+            key = None
+
+        on_branches = {}
+        for branch in branches:
+            with suppress(StoreError):  # a branch without a valid file replaces nothing
+                on_branches[branch] = yield from branch.read_lines(service, terms)
+        return _ServiceFiles((yield from access.read_contents(terms)), key, on_branches)
+
+
+class _ServiceFiles(NamedTuple):
+    """A service's file in the checkout, the ID of its key if this user has that, and its file on each main branch."""
+
+    own: TeamFileContents
+    key: str | None
+    on_branches: Mapping[BranchStore, TeamFileContents]
+
+
+def _find_version(files: _ServiceFiles, ref: Ref, terms: Terms) -> Flow[BranchVersion | None]:
+    own = files.own.current_lines(ref, "")
+    branch, newest = _select_branch(files, ref, own)
+    if branch is None:
+        return None
+
+    own_ids = [line.identity for line in own]
+    try:
+        opened = yield from branch.open_successor(ref.service, files.key, terms)
+        line = (yield from branch.find_value_line(opened, ref, files.own, terms)) if own else None
+    except CanceledError:
+        raise
+    except StoreError as error:
+        # A deletion of the checkout's own value leaves no newer one.
+        claimed = {line.replaces[0] if line.gone and line.replaces else line.identity for line in newest}
+        return None if claimed <= {*own_ids} or files.key is None else BranchVersion(branch, error=error)
+    return BranchVersion(branch, is_newer=line is not None and [line.identity] != own_ids)
+
+
+def _select_branch(
+    files: _ServiceFiles, ref: Ref, own: Sequence[TeamLine]
+) -> tuple[BranchStore | None, Sequence[TeamLine]]:
+    """Return the branch with the latest successor of the checkout's lines, and its lines."""
+    selected, newest = None, own
+    for branch, contents in files.on_branches.items():
+        lines = contents.current_lines(ref, "") or [line for line in contents.lines.get(ref, ()) if line.at]
+        if newest and all(any(_has_replaced(line, old) for line in lines) for old in newest):
+            selected, newest = branch, lines
+        elif selected is None and _is_only_rekeyed(own, lines, is_open=files.key is not None):
+            selected = branch
+    return selected, newest
+
+
+def _has_replaced(line: TeamLine, old: TeamLine) -> bool:
+    """Whether a line is a later version of another, also after more changes than it lists."""
+    if old.identity in line.replaces:
+        return True
+    if len(line.replaces) < _LISTED_CHANGES + 2 or line.at <= old.at:  # it also lists its two separators
+        return False
+    # A branch's own value shares a predecessor with it.
+    return {*line.replaces[:_LISTED_CHANGES], line.identity}.isdisjoint(old.replaces)
+
+
+def _is_only_rekeyed(own: Sequence[TeamLine], lines: Sequence[TeamLine], *, is_open: bool) -> bool:
+    """Whether a branch has the checkout's value, or lack of one, in a file that this user may be able to open."""
+    if not own:
+        return not is_open
+    if [line.identity for line in lines] != [line.identity for line in own]:
+        return False
+    return not is_open or lines[0].key != own[0].key
