@@ -33,7 +33,7 @@ from .releases import RELEASES
 ROOT = Path(__file__).parents[2]
 SOURCE = ROOT / "src/factorywager"
 PAGE = ROOT / "STORED-FORMATS.md"
-REFUSAL = "written by a newer version of factorywager (format 2; this version supports up to 1)"
+REFUSAL = "written by a newer version of factorywager (format {}; this version supports up to {})"
 SERVICE = "com.example.formats"
 
 
@@ -157,7 +157,7 @@ def _team(command: CommandLine) -> Stored:
     command.fw("team init alice")
     command.fw("--store team set token", stdin="made-up")
     path = command.directory / "factorywager.team"
-    later = path.read_bytes().replace(b'{"factorywager-team":1}', b'{"factorywager-team":2}')
+    later = path.read_bytes().replace(b'{"factorywager-team":1}', b'{"factorywager-team":3}')
     refused = ["--store team get token", "--store team set token", "team list", "team remove alice"]
     return Stored(path, later, None, refused)
 
@@ -230,12 +230,13 @@ def test_what_a_later_version_has_stored_is_refused_and_left_as_it_is(
     command: CommandLine, stored: Callable[[CommandLine], Stored]
 ) -> None:
     path, later, _, refused = stored(command)
+    current = 2 if stored is _team else 1
     assert later != path.read_bytes()
     path.write_bytes(later)
     before = _files(_home(command), command.directory)
     for line in refused:
         done = command.fw(line, stdin="another", status=10)
-        assert REFUSAL in done.err
+        assert REFUSAL.format(current + 1, current) in done.err
         assert "upgrade factorywager" in done.err
         assert "backup" not in done.err
         assert _files(_home(command), command.directory) == before, line

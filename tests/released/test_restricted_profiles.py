@@ -10,6 +10,7 @@ import pytest
 
 from harness.colleagues import found_team
 from harness.runner import git
+from harness.team import SOMEBODY
 
 ROOT = Path(__file__).parents[2]
 GET = "get API_KEY --profile production"
@@ -52,6 +53,21 @@ def test_a_release_fails_loudly_after_the_restriction(tmp_path, run_release):
         assert (done.returncode != 0, done.stdout) == (True, ""), done
         assert "requires FactoryWager >=1.6" in done.stderr
     assert run_release(bob, "set API_KEY --store team", NEW).returncode != 0
+    assert bob.read_files() == before
+
+
+@pytest.mark.parametrize("run_release", ["3e949a8"], ids=["2.0.0"], indirect=True)
+def test_a_release_is_told_to_upgrade_once_a_key_is_only_in_a_profile(tmp_path, run_release):
+    alice, bob, _ = found_team(tmp_path)
+    alice.fw("team restrict production bob")
+    alice.fw(f"team add server {SOMEBODY} --profile production")
+    alice.git("restore factorywager.toml")  # the team file alone must stop it
+    alice.share()
+    bob.git("pull -q")
+    before = bob.read_files()
+    for line in ("team list", "team remove server", f"team add server {SOMEBODY}", "set API_KEY --store team", GET):
+        done = run_release(bob, line, NEW)
+        assert (done.returncode, "upgrade factorywager" in done.stderr) == (10, True), done
     assert bob.read_files() == before
 
 

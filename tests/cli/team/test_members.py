@@ -43,7 +43,7 @@ def test_team_add_grants_access_to_a_restricted_profile_only_with_the_profile_op
     assert dave.fw(GET).text == f"{LIVE}\n"
 
 
-def test_team_add_with_profile_option_adds_a_new_member_to_the_team_and_the_profile(restricted, tmp_path):
+def test_team_add_with_profile_option_adds_a_new_name_only_to_the_profile(restricted, tmp_path):
     alice, _, carol = restricted
     line = f"team add dave {Colleague(tmp_path, 'dave').fw('team key').text} --profile production"
     for person, words, status in (
@@ -58,7 +58,7 @@ def test_team_add_with_profile_option_adds_a_new_member_to_the_team_and_the_prof
         person.fw(words, status=status)
         assert person.read_files() == before, words
     alice.fw(line)
-    assert list_members(alice) == (["alice", "bob", "carol", "dave"], ["alice", "bob", "dave"])
+    assert list_members(alice) == (["alice", "bob", "carol"], ["alice", "bob", "dave"])
 
 
 def test_team_remove_revokes_access_to_the_team_and_its_restricted_profiles(restricted):

@@ -50,7 +50,7 @@ def test_team_restrict_makes_a_profile_readable_only_by_the_caller_and_the_liste
     alice, bob, carol = team
     alice.fw("allow")
     assert alice.fw("team restrict production bob").err.splitlines() == [
-        "Only alice and bob can read production. Everyone now needs fw 1.6.",
+        "Only alice and bob can read production.",
         "Commit the team files and factorywager.toml.",
         "Other members can still read the old values in git history, so then run `fw rotate --exposed`.",
     ]

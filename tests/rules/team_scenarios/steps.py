@@ -448,7 +448,10 @@ def add_member(week, person):
     if not candidates or week.unfinished or not prepare_roster_change(week, person):
         return
     new = week.random.choice(candidates)
-    week.require(person, "team", "add", new.name, new.public_key, *(["--profile", PRODUCTION] if is_production else []))
+    if new.name not in roster.team:  # a person joins the team first
+        week.require(person, "team", "add", new.name, new.public_key)
+    if is_production:
+        week.require(person, "team", "add", new.name, "--profile", PRODUCTION)
     week.reached["addition to production" if is_production else "addition"] += 1
     publish(week, person)
     catch_up(week, new)

@@ -97,8 +97,11 @@ def test_team_add_and_remove_reject_a_wrong_member_name_with_a_hint_and_change_n
     assert alice.commit() == before
 
 
-def test_team_add_and_remove_ignore_the_profile_argument_if_no_profile_is_restricted(pair) -> None:
-    pair.alice.add("carol", SOMEBODY, "production")
+def test_team_add_rejects_and_remove_ignores_the_profile_argument_if_no_profile_is_restricted(pair) -> None:
+    with pytest.raises(ArgumentValueError, match="not a restricted profile"):
+        pair.alice.add("carol", SOMEBODY, "production")
+    assert pair.alice.commit() == pair.first
+    pair.alice.add("carol", SOMEBODY)
     assert pair.alice.remove("bob", "production") == ([""], [])
     assert [line.names[0] for line in pair.alice.team().members] == ["alice", "carol"]
 

@@ -316,7 +316,7 @@ def test_team_file_reveals_neither_a_secret_value_nor_its_exact_length(alice: Me
 def test_get_raises_an_error_with_a_hint_for_an_empty_truncated_or_unsupported_team_file(alice: Member) -> None:
     file = alice.place / TEAM_FILE_NAME
     cut_short = b"\n".join(file.read_bytes().splitlines()[:-1])[:-40]  # within the secret's line
-    for raw in (b"", b"{}\n", cut_short, b'{"factorywager-team":2}\n'):
+    for raw in (b"", b"{}\n", cut_short, b'{"factorywager-team":3}\n'):
         file.write_bytes(raw)
         with pytest.raises(FactoryWagerError) as caught:
             _get(alice)

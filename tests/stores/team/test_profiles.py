@@ -175,7 +175,7 @@ def test_reading_any_secret_records_a_profile_member_removal_and_blocks_writes_t
     assert team.carol.get(DEVELOPMENT) == "made-up-dev"
 
 
-def test_team_add_to_a_profile_also_adds_a_new_user_to_the_team(team, clone: Clone) -> None:
+def test_team_add_to_a_profile_gives_a_new_user_only_that_profile(team, clone: Clone) -> None:
     deploy = clone("deploy")
     before = team.carol.commit()
     with pytest.raises(OutsiderError):
@@ -187,7 +187,9 @@ def test_team_add_to_a_profile_also_adds_a_new_user_to_the_team(team, clone: Clo
         team.alice.add("carol", deploy.key, "production")
     team.alice.add("deploy", deploy.key, "production")
     deploy.check_out(team.alice.commit())
-    assert (deploy.get(DEVELOPMENT), deploy.get(LIVE)) == ("made-up-dev", "made-up-live-1")
+    assert deploy.get(LIVE) == "made-up-live-1"
+    with pytest.raises(OutsiderError, match="can only read production"):
+        deploy.get(DEVELOPMENT)
 
 
 def test_restrict_rejects_unknown_members_merge_conflicts_and_an_already_restricted_profile(shared) -> None:

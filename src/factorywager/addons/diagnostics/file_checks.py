@@ -87,7 +87,8 @@ def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosi
     for profile in team.profiles:
         if profile.problem is not None:
             problems.append(Diagnosis("problem", "team", profile.problem.message, profile.problem.hint, True))
-    paths = [path, *(profile.path for profile in team.profiles if profile.is_member)]
+    paths = [] if team.is_profile_key else [path]
+    paths += [profile.path for profile in team.profiles if profile.is_member]
     return problems or [Diagnosis("ok", "team", f"{team_file} is intact") for team_file in paths]
 
 

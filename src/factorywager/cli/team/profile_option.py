@@ -1,4 +1,4 @@
-"""Which restricted profile `team add` and `team remove` work on."""
+"""The option ``--profile`` of `team add` and `team remove`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class MemberOptions(DryRunOptions, ProjectOptions):
-    """The options of commands that change a team's members. `select_profile` checks ``--profile``."""
+    """The options of commands that change a team's members. They check ``--profile`` themselves."""
 
 
 def select_profile(session: Session) -> str | None:

@@ -29,14 +29,16 @@ if TYPE_CHECKING:
     from factorywager.cli.session import Session
 
 # The first version that knows restricted profiles. An older one would give its development values to such a profile.
-REQUIRED_VERSION: Final = "1.6"
+_RESTRICTION_VERSION: Final = "1.6"
+# The first one that knows profile keys. An older one cannot read a team file that lists one.
+PROFILE_KEY_VERSION: Final = "3.0"
 
 
 class RestrictionPlan(NamedTuple):
     """The part of a restriction that is outside the team files.
 
     Attributes:
-        changes: make the manifests require `REQUIRED_VERSION`; none if they do already.
+        changes: make the manifests require a version that knows restricted profiles; none if they do already.
         heirs: the profiles that inherit from the restricted one.
         shared: the variables whose team value is the same entry in every profile, and so is not restricted.
     """
@@ -72,9 +74,18 @@ def plan_restriction(session: Session, team_path: str, profile: str) -> Restrict
             shared.update(_check_entries(project, profile))
             heirs.update(_list_heirs(project, profile))
 
-    files = dict.fromkeys(_find_top_manifest(project, team_path) for project in projects)
-    changes = [change for file in files if (change := _plan_requirement(file)) is not None]
+    changes = _plan_requirements(projects, team_path, _RESTRICTION_VERSION)
     return RestrictionPlan(changes, sorted(heirs), sorted(shared))
+
+
+def plan_profile_key(session: Session, team_path: str) -> list[ManifestChange]:
+    """Return the changes that make every project that uses a team file require `PROFILE_KEY_VERSION`."""
+    return _plan_requirements(_list_projects(session, team_path), team_path, PROFILE_KEY_VERSION)
+
+
+def _plan_requirements(projects: Sequence[Project], team_path: str, version: str) -> list[ManifestChange]:
+    files = dict.fromkeys(_find_top_manifest(project, team_path) for project in projects)
+    return [change for file in files if (change := _plan_requirement(file, version)) is not None]
 
 
 def _list_projects(session: Session, team_path: str) -> list[Project]:
@@ -158,16 +169,16 @@ def _find_top_manifest(project: Project, team_path: str) -> ManifestFile:
     return next(filter(None, map(find_manifest_in, [*below, *reversed(folders)])))
 
 
-def _plan_requirement(file: ManifestFile) -> ManifestChange | None:
+def _plan_requirement(file: ManifestFile, version: str) -> ManifestChange | None:
     table = (*file.parent_tables, "project")
     keys = tomllib.loads(file.text)
     for name in table:
         keys = keys.get(name, {})
     required = parse_version(keys.get("requires", "").removeprefix(">=").strip())
-    if required >= parse_version(REQUIRED_VERSION):
+    if required >= parse_version(version):
         return None
     try:
-        return file.plan_change(set_keys(file.text, table, {"requires": f">={REQUIRED_VERSION}"}))
+        return file.plan_change(set_keys(file.text, table, {"requires": f">={version}"}))
     except UneditableTomlError as error:
-        hint = f'add `requires = ">={REQUIRED_VERSION}"` under [project], then try again'
+        hint = f'add `requires = ">={version}"` under [project], then try again'
         raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None

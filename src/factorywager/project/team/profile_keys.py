@@ -2,25 +2,30 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from contextlib import suppress
+from typing import TYPE_CHECKING, cast
 
 from factorywager.errors import FactoryWagerError
-from factorywager.stores.team.profiles import OutsiderError
-
-from .older_checkout import _open_team
+from factorywager.model.operation import Verb
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.resolver import Resolver
+    from factorywager.project.sources.store_source import StoreSource
+    from factorywager.stores.store import Store, Terms
+    from factorywager.stores.team.store import TeamStore
 
 
 def has_profile_key(resolver: Resolver) -> Flow[bool]:
     """Whether the user's key opens a restricted profile, but not the team's main file."""
-    with ExitStack() as resources:
-        try:
-            if (team := _open_team(resolver, resources)) is not None:
-                yield from team.list(resolver.manifest.services[-1])
-        except FactoryWagerError as error:  # reading the values reports any other
-            return isinstance(error, OutsiderError)
+    name = next((name for name, keys in resolver.manifest.sources.items() if keys["kind"] == "team"), None)
+    if name is None:
+        return False
+
+    def ask(store: Store, terms: Terms) -> Flow[bool]:
+        return cast("TeamStore", store).admin.has_profile_key(terms)
+
+    with suppress(FactoryWagerError):  # reading the values reports it
+        team = cast("StoreSource", resolver.open_sources()[name]).operations
+        return (yield from team.internally("checked which team files the key opens").administer(Verb.STATUS, ask))
     return False

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -33,6 +34,16 @@ class OutsiderError(AccessDeniedError):
     """
 
     profile = ""
+
+
+class ProfileKeyError(OutsiderError):
+    """The user's key opens some restricted profiles, but not the main file.
+
+    Attributes:
+        own_profiles: their names.
+    """
+
+    own_profiles: Sequence[str] = ()
 
 
 def find_profile(service: str) -> str:

@@ -17,9 +17,10 @@ from factorywager.stores.store import Terms
 
 from . import storage
 from .exposure import note_exposed_values
-from .file import STORE, LineNames, TeamFileContents, TeamLine, compute_key_id, new_key
+from .file import STORE, LineNames, TeamFileContents, TeamLine, compute_key_id, encrypt_line, new_key
 from .membership import make_not_member_error, reencrypt_line
 from .profile_access import compute_voucher
+from .profile_keys import list_profile_keys
 from .profiles import MAIN, VOUCHER, find_profile, is_entry, name_note
 from .unlocked_file import UnlockedTeamFile, encrypt_keys_to_members
 
@@ -37,7 +38,7 @@ def restrict_profile(
         raise ArgumentValueError("invalid profile name", hint="use letters, digits, `_`, `.` and `-`", store=STORE)
 
     opened = yield from main.read_for_write(terms)
-    everyone = opened.members()
+    everyone = list_profile_keys(opened) | opened.members()
     for name in names:
         if name not in everyone:
             raise make_not_member_error(name, everyone)
@@ -87,8 +88,9 @@ def _build_profile_file(
     """Return the new file. The lines keep their IDs and dates, so that copies and syncs see no change."""
     key = new_key()
     values = _list_moving_lines(main, profile).values()
-    moving = [*(line for value in values for line in _list_with_separators(main, value)), *members]
-    contents = TeamFileContents((), {}).with_lines([reencrypt_line(main, line, key) for line in moving])
+    moving = [reencrypt_line(main, line, key) for value in values for line in _list_with_separators(main, value)]
+    moving += [encrypt_line(line, memoryview(b""), key) for line in members]
+    contents = TeamFileContents((), {}).with_lines(moving)
     opened = UnlockedTeamFile(b"", contents, {compute_key_id(key): key}, main.public, set())
     proof = compute_voucher(main, profile, opened.first_key_id)
     voucher = opened.build_replacement(TeamLine(name_note(VOUCHER, profile), gone=True), memoryview(proof.encode()))

@@ -16,6 +16,7 @@ from .advice import CheckoutAdvice, advise_update
 from .file import TeamLine
 from .key_holders import describe_key_holders
 from .older import find_older_key, find_older_lines
+from .profile_keys import list_profile_keys
 from .profiles import MAIN, MARKER, OutsiderError, find_profile, is_entry
 
 if TYPE_CHECKING:
@@ -60,6 +61,8 @@ class TeamStatus(NamedTuple):
         exposed_elsewhere: what to do for each other entry whose newest value is exposed, but is only in another
             checkout, such as an unmerged branch.
         key_holders: a warning for each person who has a file's key, and is not among its members.
+        profile_keys: the keys that are only in restricted profiles, sorted by name.
+        is_profile_key: whether the current user has one. The main file is then left out, and so is what to rotate.
     """
 
     path: str
@@ -73,10 +76,15 @@ class TeamStatus(NamedTuple):
     older: CheckoutAdvice | None = None
     exposed_elsewhere: Mapping[Ref, str] = {}
     key_holders: Sequence[str] = ()
+    profile_keys: Sequence[TeamLine] = ()
+    is_profile_key: bool = False
 
 
 def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
     """Return the state of a team."""
+    if own_profiles := (yield from main.list_own_profiles(terms)):
+        return (yield from _read_profile_key_status(main, own_profiles, terms))
+
     opened = yield from main.read(terms)
     profiles = []
     for access in (yield from main.list_profiles(terms)):
@@ -99,9 +107,7 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
         fingerprints = yield from list_exposed_values(main, file_access, terms)
         exposed += yield from _find_exposed_entries(file_access, entries, fingerprints, terms)
         elsewhere |= yield from _find_exposed_elsewhere(file_access, fingerprints, terms)
-        for ref, lines in entries.items():
-            if len(lines) > 1 or not all(map(file.uses_current_key, lines)):
-                conflicts.append((ref, sorted({line.by for line in lines})))
+        conflicts += _list_conflicts(file, entries)
         damaged += file.list_damage()
 
     people = [names for names in opened.contents.lines if len(names) == 1]
@@ -117,7 +123,41 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
         older=(yield from _advise_if_older(main, readable, restricted, terms)),
         exposed_elsewhere={ref: elsewhere[ref] for ref in sorted(elsewhere.keys() - {*exposed})},
         key_holders=key_holders,
+        profile_keys=list(list_profile_keys(opened).values()),
     )
+
+
+def _read_profile_key_status(main: MainAccess, own: Sequence[ProfileAccess], terms: Terms) -> Flow[TeamStatus]:
+    profiles = []
+    conflicts: list[tuple[Ref, Sequence[str]]] = []
+    damaged: list[str] = []
+    for access in own:
+        file = yield from access.read(terms)
+        entries = _list_values(file, set())
+        profiles.append((yield from describe_profile(access, terms))._replace(entries=sorted(entries)))
+        conflicts += _list_conflicts(file, entries)
+        damaged += file.list_damage()
+
+    return TeamStatus(
+        path=main.path,
+        me=file.find_own_name(),
+        members=(),
+        former=(),
+        exposed=(),
+        conflicts=sorted(conflicts),
+        damaged=damaged,
+        profiles=profiles,
+        older=(yield from find_older_key(own, terms)),
+        is_profile_key=True,
+    )
+
+
+def _list_conflicts(file: UnlockedTeamFile, entries: Mapping[Ref, list[TeamLine]]) -> list[tuple[Ref, Sequence[str]]]:
+    return [
+        (ref, sorted({line.by for line in lines}))
+        for ref, lines in entries.items()
+        if len(lines) > 1 or not all(map(file.uses_current_key, lines))
+    ]
 
 
 def describe_profile(access: ProfileAccess, terms: Terms) -> Flow[RestrictedProfile]:

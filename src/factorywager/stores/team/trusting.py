@@ -17,7 +17,9 @@ from .seen import SeenRecord
 from .trusted_keys import TrustedKeys, read_trusted_keys
 
 if TYPE_CHECKING:
+    from .access import TeamAccess
     from .main_access import MainAccess
+    from .profile_access import ProfileAccess
     from .unlocked_file import UnlockedTeamFile
 
 
@@ -50,6 +52,9 @@ class RecordDifferences(NamedTuple):
 
 def compare_with_record(main: MainAccess, terms: Terms) -> Flow[RecordDifferences]:
     """Return the differences, including those to the main branches, which `trust_checkout` sets aside too."""
+    if own_profiles := (yield from main.list_own_profiles(terms)):
+        return (yield from _compare_own_profiles(own_profiles, terms))
+
     files = yield from _unlock_files(main, terms)
     for access in (main, *(yield from main.list_profiles(terms))):
         yield from access.observe_fetched(terms)
@@ -80,12 +85,55 @@ def compare_with_record(main: MainAccess, terms: Terms) -> Flow[RecordDifference
     )
 
 
+def _compare_own_profiles(own: Sequence[ProfileAccess], terms: Terms) -> Flow[RecordDifferences]:
+    """A profile key has a separate record of each profile. It stores nothing, so nobody becomes a reader of that."""
+    members = {}
+    foreign = []
+    older = []
+    older_entries = []
+    is_damaged = False
+    for access in own:
+        opened = yield from access.unlock(terms)
+        yield from access.observe_fetched(terms)
+        record = yield from access.load_record(terms)
+        teams = {*(yield from access.find_earlier_teams(terms)).values()}
+
+        members[access.profile] = sorted(opened.members(strict=False))
+        if not (teams <= {None, opened.first_key_id} and record.is_related(access.profile, list(opened.keys))):
+            foreign.append(access.profile)
+        elif record.is_older(access.profile, opened.keys):
+            older.append(access.profile)
+        older_entries += _list_older_entries(record, {access.profile: opened}, outside=set())
+        is_damaged |= (yield from access.open_records(terms)).problem is not None
+
+    return RecordDifferences(
+        members=members,
+        new_readers=dict.fromkeys(members, ()),
+        foreign_files=foreign,
+        older_files=older,
+        unrestricted=(),
+        older_entries=older_entries,
+        is_damaged=is_damaged,
+    )
+
+
 def trust_checkout(main: MainAccess, terms: Terms) -> Flow[None]:
     """Make this checkout's files the newest that the user has seen."""
-    files = yield from _unlock_files(main, terms)
-    records = yield from main.open_records(terms)
-    fetched = yield from main.read_fetched(terms)
-    for access in (yield from main.list_profiles(terms)):
+    own_profiles = yield from main.list_own_profiles(terms)
+    for access in own_profiles:
+        yield from _replace_record(main, access, {access.profile: (yield from access.unlock(terms))}, terms)
+    if not own_profiles:
+        yield from _replace_record(main, main, (yield from _unlock_files(main, terms)), terms)
+    main.forget()
+
+
+def _replace_record(
+    main: MainAccess, owner: TeamAccess, files: Mapping[str, UnlockedTeamFile], terms: Terms
+) -> Flow[None]:
+    """Reset the record that belongs to ``owner`` to these files."""
+    records = yield from owner.open_records(terms)
+    fetched: dict[bytes, bool] = {}
+    for access in (main, *(yield from main.list_profiles(terms))):
         if access.profile in files:  # an outsider's own removal must be found again
             fetched |= yield from access.read_fetched(terms)
 
@@ -97,8 +145,7 @@ def trust_checkout(main: MainAccess, terms: Terms) -> Flow[None]:
             record.observe_file(profile, opened)
 
     yield from records.replace_record(fill)
-    yield from records.record_path(main.path, may_replace=True)
-    main.forget()
+    yield from records.record_path(owner.path, may_replace=True)
 
 
 def _unlock_files(main: MainAccess, terms: Terms) -> Flow[dict[str, UnlockedTeamFile]]:

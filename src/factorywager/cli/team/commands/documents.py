@@ -48,6 +48,7 @@ class TeamShown(TypedDict):
     path: str
     me: Annotated[str, Schema(description="your member name")]
     members: list[TeamMember]
+    profile_keys: Annotated[list[TeamMember], Schema(description="the keys that are only in restricted profiles")]
     former: list[FormerMember]
     exposed: Annotated[list[TeamEntry], Schema(description="secrets whose value somebody without access may know")]
     conflicts: list[TeamConflict]

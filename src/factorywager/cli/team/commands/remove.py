@@ -3,7 +3,7 @@
 NAME may also be somebody whose addition was reverted or never merged, since they still have the key.
 
 With `--profile`, the member stays in the team and loses only that restricted profile. FACTORYWAGER_PROFILE has no
-effect.
+effect. A key that was only in restricted profiles never had the team's other secrets, so those need no rotation.
 
 The removed member can still read the old values from git history, so replace them with `fw rotate --exposed`.
 

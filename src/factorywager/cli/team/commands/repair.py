@@ -41,7 +41,7 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
     notes = [f"{options.past_or_would('repaired', 'repair').capitalize()} {files}."]
     for profile, path in repair.skipped.items():
         notes.append(
-            f"Only a member of {profile} can check its file. "
+            f"Only a member of {profile or 'the team'} can check its file. "
             f"If you have changed it by mistake, run `git restore {quote_argument(format_path(path))}`."
         )
 

@@ -3,8 +3,8 @@
 The profile's secrets move to `factorywager.PROFILE.team`. Other members get an error for that profile, and everything
 else works for them as before. They can still read the old values in git history, so run `fw rotate --exposed` next.
 
-The manifest then requires FactoryWager 1.6, so upgrade every member and CI job first. To change the profile's members
-later, use `fw team add` and `fw team remove` with `--profile`. If the command is interrupted, run it again.
+To change the profile's members later, or to add a server's key, use `fw team add` and `fw team remove` with
+`--profile`. If the command is interrupted, run it again.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from factorywager.cli.options import DryRunOptions, argument, remaining
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.cli.team import current
-from factorywager.cli.team.restriction import REQUIRED_VERSION, RestrictionPlan, plan_restriction
+from factorywager.cli.team.restriction import RestrictionPlan, plan_restriction
 from factorywager.errors import ConflictError
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_with_and
@@ -54,8 +54,6 @@ def run(session: Session, options: Options) -> Result[ProfileRestricted]:
 
     members = [before.me, *(name for name in dict.fromkeys(names) if name != before.me)]
     notes = [f"Only {join_with_and(members)} can read {options.name}."]
-    if plan.changes:
-        notes[0] += f" Everyone now needs fw {REQUIRED_VERSION}."
     notes += _describe_limits(options.name, plan)
     manifests = [change.path for change in plan.changes]
     if options.dry_run:

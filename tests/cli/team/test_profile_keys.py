@@ -1,0 +1,77 @@
+"""`fw team add NAME KEY --profile P` gives a server that profile, and nothing else."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.colleagues import LIVE
+from harness.team import SOMEBODY
+from rules.local_team import PRODUCTION, Member, load_team
+
+pytestmark = pytest.mark.external
+
+
+def restrict_production(team):
+    team.alice.fw("team restrict production")
+
+
+def add_server(team):
+    team.alice.fw(f"team add server {Member(team, 'server').fw('team key').text} {PRODUCTION}")
+
+
+def read_files(team):
+    return {path.name: path.read_bytes() for path in team.directory.iterdir() if path.is_file()}
+
+
+@pytest.fixture
+def team(tmp_path_factory):
+    return load_team(tmp_path_factory, restrict_production, add_server)
+
+
+@pytest.mark.parametrize("is_other_restricted", [False, True])
+def test_team_add_to_an_unrestricted_profile_changes_nothing(tmp_path_factory, is_other_restricted):
+    team = load_team(tmp_path_factory, *[restrict_production] * is_other_restricted)
+    team.declare("[profiles.staging]")
+    before = read_files(team)
+    assert "fw team restrict" in team.alice.fw(f"team add server {SOMEBODY} --profile staging", status=2).err
+    assert read_files(team) == before
+
+
+def test_only_a_profile_key_raises_the_required_version(tmp_path_factory):
+    team = load_team(tmp_path_factory, restrict_production)
+    before = team.manifest.read_text()
+    team.alice.fw(f"team add carol {PRODUCTION}")
+    team.alice.fw(f"team add server {SOMEBODY} {PRODUCTION}", status=12)  # the key is Bob's
+    line = f"team add server {Member(team, 'server').fw('team key').text} {PRODUCTION}"
+    team.alice.fw(f"{line} --dry-run")
+    assert team.manifest.read_text() == before
+    assert "needs fw 3.0" in team.alice.fw(line).err
+    assert 'requires = ">=3.0"' in team.manifest.read_text()
+    assert [key["name"] for key in team.alice.fw("team list --json").json()["profile_keys"]] == ["server"]
+
+
+def test_server_gets_its_profile_also_with_optional_and_default_values(team):
+    team.declare('[secrets.OPTIONAL]\nrequired = false\n[secrets.PORT]\nsecret = false\ndefault = "80"')
+    server = Member(team, "server")
+    done = server.fw(f"run {PRODUCTION} -- printenv API_KEY PORT")
+    assert (done.text, done.err) == (f"{LIVE}\n80\n", "")
+    server.fw(f"check {PRODUCTION}")
+
+
+@pytest.mark.parametrize("line", ["run -- true", "get API_KEY", "check", "export --secrets", "setup"])
+def test_server_without_its_profile_stops_and_changes_nothing(team, line):
+    before = read_files(team)
+    done = Member(team, "server").fw(line, status=4)
+    assert (done.text, "--profile" in done.err) == ("", True)
+    assert read_files(team) == before
+
+
+@pytest.mark.parametrize("line", ["status", f"status {PRODUCTION}", f"list {PRODUCTION}", "team list"])
+def test_server_sees_no_problem(team, line):
+    output = Member(team, "server").fw(line).output
+    assert [text for text in ("factorywager.team", "could not", "issing", "rotate", "warning") if text in output] == []
+
+
+def test_outsider_is_never_told_to_ask_a_server(team):
+    assert "members (alice)" in team.carol.fw(f"get API_KEY {PRODUCTION}", status=4).err
+    assert "no other member can" in team.carol.fw("team remove alice", status=22).err
