@@ -19,6 +19,7 @@ RELEASES: Final = (
     "fa6c51c",
     "25c82b4",
     "3676a6c",
+    "3e949a8",
 )
 LAST: Final = RELEASES[-1]
 RECORDING: Final = Path(__file__).with_name(LAST)  # only this folder has interfaces and examples, besides a home

@@ -25,7 +25,7 @@ from .verdicts import REFUSED, WRONG, RowRun
 pytestmark = [pytest.mark.long, pytest.mark.release]
 
 ROOT = Path(__file__).parents[4]
-RELEASES = {"1.8.5": "3676a6c"}
+RELEASES = {"2.0.0": "3e949a8"}
 
 QUICK = (
     *("node:nx", "node:parcel", "node:dotenv", "node:dotenv-flow", "node:dotenv-expand", "node:dotenv-cli"),
