@@ -31,9 +31,9 @@ def share_project(tmp_path, files=FILES):
     return alice
 
 
-def clone(alice):
+def clone(alice, options=""):
     user = User(alice.home.parent / "server")
-    alice.fw("team add server", user.fw("team key").text.strip())
+    alice.fw(f"team add {options} server", user.fw("team key").text.strip())
     commit(alice)
     user.shell(f"git clone -q {alice.directory} shop")
     user.directory = user.home / "shop"

@@ -1,4 +1,4 @@
-"""Development's secrets stay on developers' computers: a profile inherits one only where `.env` would supply it."""
+"""A deployment's profile has only its own secrets, on every computer."""
 
 from __future__ import annotations
 
@@ -10,12 +10,10 @@ import pytest
 
 from .server_clone import DEV_KEY, DEV_SESSION, FILES, LIVE_KEY, LIVE_SESSION, PRODUCTION, SHOW, clone, share_project
 from .situations import write_project
-from .team_offer import commit
+from .team_offer import commit, start
 from .user import User
 
 pytestmark = pytest.mark.external
-
-WITHOUT_GIT = {"PATH": "/nonexistent"}
 
 
 def python(user, code, prefix=""):
@@ -83,47 +81,29 @@ def test_a_copy_in_the_servers_store_or_a_sample_does_not_stand_in(server):
     assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
 
 
-def test_a_committed_dotenv_file_does_not_make_a_clone_a_developers(author):
-    (author.directory / ".gitignore").write_text(".env.production\n")
-    server = clone(author)
-    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
-    server.fw(f"get SESSION_SECRET {PRODUCTION}", status=3, env=WITHOUT_GIT)
-    assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
-
-    # An archive has no .git, and neither has a developer's folder in a container.
-    shutil.rmtree(server.directory / ".git")
-    server.fw(f"get SESSION_SECRET {PRODUCTION}", status=3)
-    (server.directory / ".gitignore").write_text(".env*\n")
-    assert server.fw(f"get SESSION_SECRET {PRODUCTION}").text.split() == [DEV_SESSION]
-
-
-@pytest.mark.parametrize(
-    "loader", [{}, pytest.param({"package.json": '{"dependencies": {"next": "15"}}'}, marks=pytest.mark.long)]
-)
-def test_productions_file_in_the_place_of_dotenv_does_not_make_a_clone_a_developers(tmp_path, loader):
-    alice = share_project(tmp_path, FILES | loader)
-    (alice.directory / ".env.production").write_text(f"API_KEY={LIVE_KEY}\n")
-    alice.fw("import .env.production")
-    alice.shell("git add -f .env.production")
-    server = clone(alice)
-    for command in ("ln -s", "rm .env && cp"):
-        server.shell(f"{command} .env.production .env")
-        assert not server.fw(f"get SESSION_SECRET {PRODUCTION}", status=3).text
-
-
-def test_a_profile_inherits_in_a_developers_checkout_and_its_worktrees(author, server):
+def test_a_profile_inherits_in_no_checkout(author, server):
     server.fw("setup")
-    done = server.fw(f"run {PRODUCTION} {SHOW}")
-    assert (done.text.split(), done.err) == ([LIVE_KEY, DEV_SESSION], "")
-    assert json.loads(server.fw(f"check {PRODUCTION} --json").text)["inherited"] == ["SESSION_SECRET"]
-
-    server.directory = server.directory.rename(server.home / "moved")
-    for env in ({}, WITHOUT_GIT):
-        assert server.fw(f"get SESSION_SECRET {PRODUCTION}", env=env).text.split() == [DEV_SESSION]
-
+    author.fw(f"run {PRODUCTION} {SHOW}", status=3)
     author.shell("git worktree add -q ../feature")
     author.directory = author.home / "feature"
-    assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+    for user in (server, author):
+        assert "only development's value" in user.fw(f"run {PRODUCTION} {SHOW}", status=3).err
+        assert user.fw(f"run --profile default,production {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+    done = server.fw(f"run {SHOW}")
+    assert (done.text.split(), done.err) == ([DEV_KEY, DEV_SESSION], "")
+
+
+@pytest.mark.parametrize("line", ["SESSION_SECRET=", "SESSION_SECRET=changeme", "# # SESSION_SECRET=fw://shop/session", ""])
+def test_what_development_does_without_is_still_required_of_a_deployment(author, line):
+    for store in ("vault", "team"):
+        author.fw(f"delete SESSION_SECRET --yes --store {store}")
+    (author.directory / ".env").write_text(f"DEBUG=true\n{line}\n")
+    author.fw("run -- true")
+    assert "SESSION_SECRET is missing" in author.fw(f"run {PRODUCTION} -- true", status=3).err
+
+    # The profile's own file decides, as in plaintext.
+    (author.directory / ".env.production").write_text("SESSION_SECRET=\n")
+    author.fw(f"run {PRODUCTION} -- true")
 
 
 def test_a_monorepos_root_without_dotenv_follows_the_rule_of_its_apps(tmp_path):
@@ -139,7 +119,7 @@ def test_a_monorepos_root_without_dotenv_follows_the_rule_of_its_apps(tmp_path):
     with (user.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[profiles.production]\ninherits = ["default"]\n')
     user.fw("set SESSION_SECRET", stdin=DEV_SESSION)
-    assert user.fw(f"get SESSION_SECRET {PRODUCTION}").text.strip() == DEV_SESSION
+    user.fw(f"get SESSION_SECRET {PRODUCTION}", status=3)
     user.fw(f"export --secrets --format dotenv {PRODUCTION}", status=3)
 
     commit(user)
@@ -147,6 +127,47 @@ def test_a_monorepos_root_without_dotenv_follows_the_rule_of_its_apps(tmp_path):
     user.directory = user.home / "clone"
     assert "only development's value" in user.fw(f"run {PRODUCTION} -- printenv SESSION_SECRET", status=3).err
     assert user.fw("get SESSION_SECRET --profile default,production").text.strip() == DEV_SESSION
+
+    # So does an app that has only a manifest.
+    write_project(user, user.directory / "apps/job", {"factorywager.toml": '[project]\nname = "job"\n'})
+    shutil.rmtree(user.directory / ".git")
+    assert user.fw("get SESSION_SECRET").text.strip() == DEV_SESSION
+    user.fw(f"get SESSION_SECRET {PRODUCTION}", status=3)
+
+
+def test_a_command_at_the_root_deploys_no_app_without_its_secret(tmp_path):
+    user = User(tmp_path / "alice")
+    files = {".gitignore": ".env\n", "package.json": '{"workspaces": ["apps/*"]}'}
+    for app, line in (("web", f"API_KEY={DEV_KEY}"), ("api", f"SESSION_SECRET={DEV_SESSION}")):
+        files |= {f"apps/{app}/package.json": f'{{"name": "{app}"}}', f"apps/{app}/.env": f"{line}\n"}
+    write_project(user, user.home / "shop", files | {"apps/web/.env.production": f"API_KEY={LIVE_KEY}\n"})
+    user.fw("import apps/web/.env apps/web/.env.production apps/api/.env")
+
+    for line in (f"run {PRODUCTION} -- true", f"export --secrets --format sh {PRODUCTION}"):
+        hint = user.fw(line, status=3).unwrapped
+        assert f"cd apps/api && fw set SESSION_SECRET {PRODUCTION}" in hint
+    user.fw(f"run {PRODUCTION} -- sh -c", "cd apps/web && env")
+
+    user.shell(f"cd apps/api && printf {LIVE_SESSION} | fw set SESSION_SECRET {PRODUCTION}")
+    assert user.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+
+    # A developer may lack the secrets of another app.
+    user.shell("cd apps/api && fw delete SESSION_SECRET --yes --store vault")
+    user.fw("run -- true")
+
+
+@pytest.mark.parametrize(("profile", "status"), [("production", 3), ("test", 0)])
+def test_a_new_profile_of_a_project_without_an_import_inherits_only_if_it_is_no_deployment(tmp_path, profile, status):
+    user = User(tmp_path / "alice")
+    write_project(user, user.home / "shop", {".env.example": "API_KEY=\nSESSION_SECRET=\n"})
+    user.fw("project init")
+    user.fw("set SESSION_SECRET", stdin=DEV_SESSION)
+    terminal = start(user, f"set API_KEY --profile {profile} --generate")
+    terminal.expect(f"Create {profile}?")
+    terminal.type("y\n")
+    assert terminal.end() == 0
+    user.fw(f"get SESSION_SECRET --profile {profile}", status=status)
+    assert user.fw(f"get SESSION_SECRET --profile default,{profile}").text.strip() == DEV_SESSION
 
 
 def test_a_handwritten_manifest_inherits_as_it_says(command):
@@ -182,7 +203,7 @@ def test_list_shows_only_what_the_profile_gets(server):
 
 
 @pytest.mark.parametrize("profile", ["production", "default,production"])
-def test_setup_with_a_profile_writes_only_the_secrets_lines_and_the_clone_stays_a_servers(tmp_path, profile):
+def test_setup_with_a_profile_writes_only_the_secrets_lines_and_leaves_room_for_development(tmp_path, profile):
     compose = "services:\n  app:\n    image: app\n    env_file: .env\n"
     server = clone(share_project(tmp_path, {**FILES, "compose.yaml": compose}))
     server.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
@@ -198,7 +219,8 @@ def test_setup_with_a_profile_writes_only_the_secrets_lines_and_the_clone_stays_
     # A developer who began with a profile can still set the clone up.
     server.fw("setup")
     assert "DEBUG=true" in dotenv.read_text()
-    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+    assert server.fw(f"run {SHOW}").text.split() == [DEV_KEY, DEV_SESSION]
+    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
 
 
 def test_the_advice_on_a_server_keeps_its_profile(tmp_path):
@@ -251,7 +273,9 @@ def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path,
     for files in imports:
         done = alice.fw(f"import {files}")
     assert "production lacks SESSION_SECRET, so a server gets no value" in done.err
-    assert alice.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+    # Here, the app had development's value, and must not get an empty one instead.
+    hint = alice.fw(f"run {PRODUCTION} {SHOW}", status=3).unwrapped
+    assert "`profile.production.required = false`" in hint
     for line in ("team init alice", "team push SESSION_SECRET", f"team push API_KEY {PRODUCTION}"):
         alice.fw(line)
 
@@ -261,6 +285,11 @@ def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path,
     done = alice.fw(f"export --secrets --format json {PRODUCTION}")
     assert json.loads(done.text) == {"API_KEY": LIVE_KEY}
     assert "skipped SESSION_SECRET, for which production has no value" in done.err
+
+    manifest = alice.directory / "factorywager.toml"
+    optional = 'required = ["default"], profile.production.required = false'
+    manifest.write_text(manifest.read_text().replace('required = ["default"]', optional))
+    assert alice.fw(f"run {PRODUCTION} -- sh -c", 'echo "${SESSION_SECRET-unset}"').text == "unset\n"
 
 
 def test_a_list_that_spares_production_changes_nothing_for_other_profiles(command):

@@ -53,7 +53,7 @@ def test_a_new_secret_gets_no_line_if_the_profile_has_only_a_services_file(tmp_p
     author = import_project(tmp_path, {".gitignore": ".env*\n", ".env": f"DB_PASSWORD={DEV}\n", **PART})
     author.fw("set MAIL_KEY --profile prod", stdin=NEW)
     assert "MAIL_KEY" not in (author.directory / ".env.prod.db").read_text()
-    assert author.fw("run --profile prod -- printenv MAIL_KEY").text.strip() == NEW
+    assert author.fw("run --profile default,prod -- printenv MAIL_KEY").text.strip() == NEW
 
 
 def test_a_server_is_told_to_commit_the_profiles_ignored_files(tmp_path):

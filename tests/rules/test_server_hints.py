@@ -1,4 +1,4 @@
-"""A server's clone looks like a new developer's, so each hint there must lead both to the right place."""
+"""The hints and the start hooks on a server."""
 
 from __future__ import annotations
 
@@ -8,14 +8,15 @@ import venv
 
 import pytest
 
+from harness.parts import require
+
 from .server_clone import DEV_KEY, DEV_SESSION, LIVE_KEY, LIVE_SESSION, PRODUCTION, SHOW, clone, share_project
 from .team_offer import send
 
 pytestmark = pytest.mark.external
 
-EXEMPTION = "on a server, use `--profile NAME` instead"  # there are two deployments
 APP = ".venv/bin/python app.py"
-RENAMED = {"production": "profiles.dev", "eu": "profiles.e2e"}
+HOOKED = "FACTORYWAGER_PROFILE=production"
 
 
 @pytest.fixture
@@ -23,44 +24,10 @@ def author(tmp_path):
     return share_project(tmp_path)
 
 
-def declare_token(user):
-    manifest = user.directory / "factorywager.toml"
-    manifest.write_text(manifest.read_text().replace("[secrets]\n", "[secrets]\nNEW_TOKEN = {}\n"))
-
-
-def test_a_hint_to_run_setup_exempts_servers_until_the_clone_is_set_up(author):
-    user = clone(author)
-    assert f"run `fw setup` to create it from .env.example; {EXEMPTION}" in user.fw("check").unwrapped
-    assert "fw setup" not in user.fw("setup").err
-    assert user.fw(f"run {PRODUCTION} -- printenv SESSION_SECRET").text.split() == [DEV_SESSION]
-
-    declare_token(user)
-    assert "on a server" not in user.fw("get NEW_TOKEN", status=3).err
-
-
-@pytest.mark.parametrize("has_example", [True, False])
-def test_the_hint_for_a_missing_value_exempts_servers(author, has_example):
-    if not has_example:
-        (author.directory / ".env.example").unlink()
-    declare_token(author)
-    server = clone(author)
-    assert EXEMPTION in server.fw("get NEW_TOKEN", status=3).unwrapped
-    assert EXEMPTION in server.fw("status", status=None).unwrapped  # its status is not the subject
-    assert "in a member's own checkout" in server.fw(f"get NEW_TOKEN {PRODUCTION}", status=3).unwrapped
-
-
-def test_no_hint_mentions_servers_without_a_deployments_profile(author):
-    manifest = author.directory / "factorywager.toml"
-    manifest.write_text(re.sub(r"profiles\.(production|eu)", lambda found: RENAMED[found[1]], manifest.read_text()))
-    report = clone(author).fw("check").unwrapped
-    assert "run `fw setup`" in report
-    assert "on a server" not in report
-
-
 def test_a_member_shares_the_value_that_a_server_lacks(author):
     server = clone(author)
     hint = server.fw(f"run {PRODUCTION} {SHOW}", status=3).unwrapped
-    store, share = re.search(r"in a member's own checkout, run `fw (.+?)` and `fw (.+?)`", hint).groups()
+    store, share = re.search(r"on a developer's computer, run `fw (.+?)` and `fw (.+?)`", hint).groups()
     author.fw(store, stdin=LIVE_SESSION)
     author.fw(share)
     send(author, server)
@@ -73,18 +40,66 @@ def add_python_hook(user):
     user.fw("integrate python")
 
 
-@pytest.mark.parametrize("has_example", [True, False])
-def test_the_python_hook_gives_a_server_no_development_secret(author, has_example):
-    if not has_example:
-        (author.directory / ".env.example").unlink()
+def test_the_python_hook_stops_a_deployments_app_that_lacks_a_secret(author):
     server = clone(author)
     add_python_hook(server)
-    assert server.shell(f"FACTORYWAGER_PROFILE=production {APP}").split() == [LIVE_KEY, "None"]
-    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
+    done = server.start("bash", "-c", f"{HOOKED} {APP}")
+    assert (done.status, done.text) == (3, "")
+    assert "SESSION_SECRET is missing" in done.err
     assert server.shell(APP).split() == [DEV_KEY, DEV_SESSION]
 
-    server.fw("setup")
-    assert server.shell(f"FACTORYWAGER_PROFILE=production {APP}").split() == [LIVE_KEY, DEV_SESSION]
+    # A formatter needs no secret.
+    shutil.copy(server.directory / "app.py", server.directory / ".venv/bin/black")
+    black = "$PWD/.venv/bin/python $PWD/.venv/bin/black"
+    assert server.shell(f"{HOOKED} {black}").split() == [LIVE_KEY, "None"]
+
+    # Without a profile, the program starts as it would with a line missing from .env.
+    server.fw("delete SESSION_SECRET --yes --store team")
+    assert server.shell(APP).split() == [DEV_KEY, "None"]
+
+
+def test_the_node_hook_stops_a_deployments_app_that_lacks_a_secret(author):
+    (node,) = require("node")
+    server = clone(author)
+    (server.directory / "app.js").write_text("console.log(process.env.API_KEY, process.env.SESSION_SECRET)")
+    server.fw("integrate node")
+    (hook,) = server.home.rglob("start.cjs")
+    app = f"{HOOKED} NODE_OPTIONS='--require {hook}' {node} app.js"
+
+    done = server.start("bash", "-c", app)
+    assert (done.status, done.text) == (4, "")
+    assert f"run `fw setup {PRODUCTION}`" in done.unwrapped
+
+    server.fw(f"setup {PRODUCTION}", status=None)  # it cannot ask for the missing value
+    server.fw(f"setup SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    assert server.shell(app).split() == [LIVE_KEY, LIVE_SESSION]
+
+    server.fw(f"delete SESSION_SECRET --yes {PRODUCTION}")
+    done = server.start("bash", "-c", app)
+    assert (done.status, done.text) == (3, "")
+
+
+def test_a_hook_stops_a_server_that_forgets_its_profile(author):
+    author.fw("team restrict production")
+    author.fw(f"set SESSION_SECRET {PRODUCTION} --store team", stdin=LIVE_SESSION)
+    server = clone(author, PRODUCTION)
+    add_python_hook(server)
+    assert server.shell(f"{HOOKED} {APP}").split() == [LIVE_KEY, LIVE_SESSION]
+    done = server.start("bash", "-c", APP)
+    assert (done.status, done.text) == (4, "")
+
+
+def test_a_hook_that_cannot_stop_is_replaced_when_a_deployment_starts(author):
+    server = clone(author)
+    add_python_hook(server)
+    (hook,) = server.directory.rglob("factorywager_start.py")
+    current = hook.read_text()
+    hook.write_text(current.replace(', CAN_STOP: "1"', ""))  # as 2.0.0 asks
+
+    server.shell(APP)
+    assert hook.read_text() != current
+    assert server.shell(f"{HOOKED} {APP}").split() == [LIVE_KEY, "None"]
+    assert hook.read_text() == current
 
 
 def test_tests_keep_their_default_in_a_clone_that_has_only_the_python_hook(author):
@@ -100,18 +115,3 @@ def test_a_teammates_own_lines_win_in_a_clone_that_has_only_the_python_hook(auth
     (user.directory / ".env").write_text("API_KEY=mine-7Hq2Lk9Zx4Vb\nSESSION_SECRET=changeme\n")
     add_python_hook(user)
     assert user.fw(f"run {SHOW}").text.split() == ["mine-7Hq2Lk9Zx4Vb", "changeme"]
-
-
-def test_the_start_hooks_hints_lead_a_server_to_its_profile(author):
-    author.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
-    author.fw(f"team push SESSION_SECRET {PRODUCTION}")
-    server = clone(author)
-    advice = "run `fw setup` (on a server, with `--profile NAME`)"
-    (server.directory / "package.json").write_text("{}")
-    assert advice in server.fw("integrate node").unwrapped
-    assert advice in server.fw("check").unwrapped
-    assert advice in server.fw("run --changes -- node app.js", status=None).unwrapped  # its status is the hooks' own
-
-    server.fw(f"setup {PRODUCTION}")
-    assert LIVE_SESSION in server.fw(f"run {PRODUCTION} --changes -- node app.js").text
-    server.fw("get SESSION_SECRET --profile eu", status=3)

@@ -68,7 +68,6 @@ def test_a_build_gets_no_production_value_if_the_caller_sets_the_secret(shop: Ch
         ({"next.config.js": "load('.env.production.local')"}, "next build"),
         ({}, "dotenv -e .env.production.local -- next build"),
         ({}, "SOURCE=.env.production.local next build"),
-        ({}, "sh release.sh"),
     ],
 )
 def test_staging_run_passes_production_s_secret_if_a_script_may_load_its_dotenv_file(
@@ -81,11 +80,20 @@ def test_staging_run_passes_production_s_secret_if_a_script_may_load_its_dotenv_
     delivered.assert_messages(_NOTICE)
 
 
-def test_a_build_gets_production_s_value_with_a_warning_if_the_profile_has_none(shop: Checkout) -> None:
-    shop.add(_FILES | {".env.staging": "OTHER=other # comment"}, NEXT)
-    delivered = shop.deliver("next build", profiles="staging")
-    assert delivered.variables[_PRODUCTION_LINE] == "live"
-    delivered.assert_messages("warning: KEY is not set for staging, so a program that loads .env.production.local gets")
+@pytest.mark.parametrize("command", ["next build", "sh release.sh", ""])
+@pytest.mark.parametrize(("staging", "value"), [("OTHER=other # comment", ""), ("KEY=staging # comment", "staging")])
+def test_staging_gets_no_production_value(shop: Checkout, command: str, staging: str, value: str) -> None:
+    shop.add({".env.production.local": _FILES[".env.production.local"], ".env.staging": staging}, NEXT)
+    delivered = shop.deliver(command, profiles="staging")
+    assert delivered.variables[_PRODUCTION_LINE] == value
+    assert "live" not in _list_values(delivered)
+    delivered.assert_messages()
+
+
+def test_staging_gets_no_production_value_from_code_that_chooses_the_file_by_its_mode(shop: Checkout) -> None:
+    files = {".env.production": "KEY=live # comment", ".env.staging": "OTHER=other # comment"}
+    shop.add(files | {"app.py": "load_dotenv('.env.production')"}, PYTHON)
+    assert "live" not in _list_values(shop.deliver("APP_ENV=production gunicorn app", profiles="staging"))
 
 
 @pytest.mark.parametrize(("command", "message"), [("sh start.sh", _NOTICE), ("next build", None)])
@@ -152,8 +160,8 @@ def test_agent_run_and_staging_export_to_a_file_omit_the_production_secret(comma
     assert live not in workshop.read(command, "staging.sh")
 
     for_this_shell = command.fw(*export)
-    assert live in for_this_shell.text
-    assert "API_TOKEN is also passed with production's value" in for_this_shell.err
+    assert staging in for_this_shell.text
+    assert live not in for_this_shell.text
 
 
 @pytest.mark.parametrize(
