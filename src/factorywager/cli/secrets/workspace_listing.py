@@ -26,11 +26,14 @@ if TYPE_CHECKING:
 class WorkspaceListing:
     """The details of a list that covers apps.
 
+    Args:
+        names_profiles: whether the notes name the other profiles that have values, which columns do otherwise.
+
     Attributes:
         states: empty without a team.
     """
 
-    def __init__(self, session: Session, inventory: Inventory) -> None:
+    def __init__(self, session: Session, inventory: Inventory, *, names_profiles: bool) -> None:
         self._session = session
         self._inventory = inventory
         self._root = inventory.resolvers[0]
@@ -39,7 +42,7 @@ class WorkspaceListing:
         selected = {self._root, *inventory.apps}
         self._other_profiles: dict[tuple[str, str], dict[str, None]] = {}  # by folder and variable
         for place in inventory.places:
-            if place.ref is not None and place.resolver not in selected:
+            if names_profiles and place.ref is not None and place.resolver not in selected:
                 key = (place.resolver.project.directory, place.variable)
                 self._other_profiles.setdefault(key, {})[place.resolver.manifest.profiles[-1]] = None
 

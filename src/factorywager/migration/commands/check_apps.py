@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from contextlib import closing
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -15,13 +16,12 @@ from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.checks.hiding import find_hidden_values, is_users_choice
 from factorywager.project.dotenv.delivery.dry_run import try_delivery, try_workspace
 from factorywager.project.dotenv.inherited import find_app_layout
-from factorywager.project.dotenv.missing_files import exempt_servers
 from factorywager.project.hints import HintBuilder, format_project_command
 from factorywager.project.outcome import wipe_outcomes
 from factorywager.project.workspace import find_copy_error
 
 from .app_errors import is_about_store
-from .check_profile import find_inherited
+from .check_profile import check_clone, describe_other_profiles, describe_withheld, find_inherited
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -29,11 +29,18 @@ if TYPE_CHECKING:
 
 
 class CheckedApp(NamedTuple):
-    """One app's folder, its problems, whose messages do not name it, and the result of `find_inherited`."""
+    """The result for one app.
+
+    Attributes:
+        errors: their messages do not name the app.
+        inherited: see `find_inherited`.
+        notes: about deployments; they do not change the result.
+    """
 
     folder: str
     errors: list[FactoryWagerError]
     inherited: dict[str, str]
+    notes: list[str]
 
 
 def check_apps(session: Session, warnings: list[str], *, offline: bool, has_failed: bool) -> list[CheckedApp]:
@@ -46,7 +53,8 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
     root = current.resolver(session)
     folders = root.project.list_member_folders()
     errors: dict[str, list[FactoryWagerError]] = {}
-    inherited: dict[str, dict[str, str]] = {folder: {} for folder in folders}
+    inherited: dict[str, dict[str, str]] = defaultdict(dict)
+    notes: dict[str, list[str]] = defaultdict(list)
     with make_step_progress(session.output) as progress:
         for done, folder in enumerate(folders):
             progress(Progress("checking the apps", done, len(folders)))
@@ -56,7 +64,7 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
                     # The root's files include those of every app, so they are read only once.
                     for layout, above in zip(app.dotenv.layouts, root.dotenv.layouts, strict=False):
                         layout.reuse_files(above)
-                    _check_app(session, app, warnings, inherited[folder], offline=offline)
+                    _check_app(session, app, warnings, inherited[folder], notes[folder], offline=offline)
             except FactoryWagerError as error:
                 errors[folder].append(error)
                 if is_about_store(error):
@@ -69,13 +77,13 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
             except FactoryWagerError:
                 if not (has_failed or any(errors.values())):  # otherwise, the report has its cause
                     raise
-    return [CheckedApp(format_path(folder), errors[folder], inherited.get(folder, {})) for folder in errors]
+    return [CheckedApp(format_path(folder), errors[folder], inherited[folder], notes[folder]) for folder in errors]
 
 
 def _check_app(
-    session: Session, app: Resolver, warnings: list[str], inherited: dict[str, str], *, offline: bool
+    session: Session, app: Resolver, warnings: list[str], inherited: dict[str, str], notes: list[str], *, offline: bool
 ) -> None:
-    """Raise what keeps an app from getting its own values in its own folder, and fill ``inherited``."""
+    """Raise what keeps an app from getting its own values in its own folder, and fill ``inherited`` and ``notes``."""
     if error := find_copy_error(app.project):
         raise error
     if offline:
@@ -85,7 +93,14 @@ def _check_app(
     outcomes = session.run(app.predict_run(app.list_own_variables(current.project(session).manifest)))
     try:
         inherited.update(find_inherited(session, app, outcomes))
+        notes += describe_withheld(app, outcomes, format_path(app.project.directory))
+        if not any(is_about_store(outcome.error) for outcome in outcomes.values() if not outcome.is_protected):
+            notes += describe_other_profiles(session, app)
         app.require(outcomes, is_for_run=False)
+        if clone := check_clone(session, app, outcomes):
+            notes += clone.describe_unshared()
+            if lacking := clone.find_error():
+                raise lacking
         if app.manifest.dotenvs and (conflict := session.run(try_delivery(app, outcomes, warnings))):
             raise conflict
         _require_linked(session, app)
@@ -106,8 +121,7 @@ def _require_linked(session: Session, app: Resolver) -> None:
     if lacking := [line.variable for line in hidden if not is_users_choice(app, layout, line)]:
         raise NotFoundError(
             f"an empty or example line hides the stored {join_first(lacking)}",
-            hint=f"run `{HintBuilder(app.settings).format_command('setup', *lacking, project=app.project)}`"
-            + exempt_servers(app.dotenv.layouts),
+            hint=f"run `{HintBuilder(app.settings).format_command('setup', *lacking, project=app.project)}`",
         )
 
 
@@ -160,5 +174,5 @@ def _make_undelivered_error(root: Resolver, remedy: str, names: str) -> NotFound
             "manifest. If it always starts in its own folder, run `fw check` there instead",
         )
     command = format_project_command(root, "setup") if remedy == "setup" else "fw import"
-    hint = f"run `{command}`{exempt_servers(root.dotenv.layouts)}"
+    hint = f"run `{command}`"
     return NotFoundError(f"from the root, it cannot get {names} without a reference", hint=hint)

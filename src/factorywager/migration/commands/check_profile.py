@@ -1,17 +1,127 @@
-"""The part of `fw check` that names the secrets that the selected profile only inherits."""
+"""The part of `fw check` for a selected profile: what a deployment's clone lacks, and what the profile inherits."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+from factorywager.errors import CorruptError, NotFoundError
 from factorywager.model.plurals import join_first
+from factorywager.project.manifest.deployed_profiles import is_deployed_profile
+from factorywager.project.outcome import ValueStatus
+
+from .app_errors import is_about_store
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
 
     from factorywager.cli.session import Session
+    from factorywager.errors import FactoryWagerError
+    from factorywager.project.deployment.profile_states import ProfileState
     from factorywager.project.outcome import ValueOutcome
     from factorywager.project.resolver import Resolver
+
+FAILING_STATUSES: Final = ("missing_required", "would_generate", "invalid", "failed")
+
+
+def check_clone(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> CloneCheck | None:
+    """Return what a fresh clone gets for these variables; ``None`` if only this checkout's own start counts."""
+    manifest = resolver.manifest
+    if not is_deployed_profile(manifest.profiles[-1]):
+        return None
+    # `--profile default,staging` is for a developer's computer.
+    if not all(map(is_deployed_profile, session.settings.profiles)):
+        return None
+    # A job is a fresh clone, and its variables are meant for it.
+    if not resolver.doubts_shell:
+        return None
+    # The error of a store or a restriction is the whole report.
+    failed = [outcome for outcome in outcomes.values() if not outcome.is_protected]
+    if any(outcome.is_restricted or is_about_store(outcome.error) for outcome in failed):
+        return None
+    from factorywager.cli.project.lacking_profiles import get_survey
+    from factorywager.project.team.profile_keys import has_profile_key
+
+    # So is a server, with its own variables and files.
+    if manifest.reads_team and session.run(has_profile_key(resolver)):
+        return None
+    state = session.run(get_survey(session).check_profile(resolver, list(outcomes)))
+    return CloneCheck(state, outcomes) if state.is_shared else None
+
+
+class CloneCheck:
+    """A deployment's variables in a fresh clone.
+
+    Args:
+        outcomes: those of a start in this checkout.
+
+    Attributes:
+        gaps: the clone's outcomes that replace those, because it gets no usable value and no problem is known yet.
+    """
+
+    def __init__(self, state: ProfileState, outcomes: Mapping[str, ValueOutcome]) -> None:
+        self._state = state
+        self._outcomes = outcomes
+        self.gaps = {
+            name: variable.gap
+            for name, variable in state.variables.items()
+            if variable.gap is not None and outcomes[name].state not in FAILING_STATUSES
+        }
+
+    def find_error(self) -> FactoryWagerError | None:
+        """Return the error for the problems that only the clone has."""
+        from factorywager.cli.project.lacking_profiles import advise_supplying
+        from factorywager.project.requirement import describe_problem
+
+        state = self._state
+        problems = [gap for name, gap in self.gaps.items() if state.variables[name].is_lacking]
+        present = [name for name, outcome in self._outcomes.items() if outcome.is_present and name not in self.gaps]
+        groups = state.resolver.manifest.find_violated_groups(present, list(self._outcomes))
+        grouped = [name for group in groups for name in group.members if name in self.gaps]
+        if not problems and not grouped:
+            return None
+
+        names = list(dict.fromkeys([*(problem.name for problem in problems), *grouped]))
+        hint = advise_supplying(state, names, pushes_new=True)
+        is_invalid = not grouped and all(problem.is_error for problem in problems)
+        if not is_invalid:
+            chain = f'profile.{state.profile}.chain = ["store", "env"]'
+            hint += f"; or declare `{chain}` for one that its host supplies"
+        lines = [*(describe_problem(problem, with_places=False) for problem in problems), *map(str, groups)]
+        return (CorruptError if is_invalid else NotFoundError)("\n  ".join(lines), hint=hint)
+
+    def describe_unshared(self) -> Iterator[str]:
+        """Yield a line if the user has stored values that a clone does without."""
+        from factorywager.cli.project.lacking_profiles import advise_supplying
+
+        state = self._state
+        names = [name for name, variable in state.variables.items() if variable.may_push and not variable.is_lacking]
+        if names:
+            yield f"A server starts without your {join_first(names)}; to share, {advise_supplying(state, names)}."
+
+
+def describe_other_profiles(session: Session, resolver: Resolver, names: Collection[str] | None = None) -> list[str]:
+    """Return a line for each deployment that lacks a value, unless one is selected."""
+    if any(map(is_deployed_profile, session.settings.profiles)):
+        return []
+    if not any(map(is_deployed_profile, resolver.project.profiles)):
+        return []
+    from factorywager.cli.project.lacking_profiles import describe_deployments
+
+    return describe_deployments(session, resolver, names)
+
+
+def describe_withheld(
+    resolver: Resolver, outcomes: Mapping[str, ValueOutcome], app: str | None = None
+) -> Iterator[str]:
+    """Yield a line if a deployment starts without secrets that development has. The required ones are problems."""
+    names = [
+        name
+        for name, outcome in outcomes.items()
+        if outcome.is_kept_from_profile and outcome.status in (ValueStatus.MISSING_OPTIONAL, ValueStatus.DEFAULTED)
+    ]
+    if names:
+        place = f" in {app}" if app else ""
+        yield f"The profile {resolver.manifest.profiles[-1]} starts without development's {', '.join(names)}{place}."
 
 
 def find_inherited(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:

@@ -65,6 +65,22 @@ class TeamFileIndex:
         """Return the name of the file that has a service's entries."""
         return os.path.basename(self._paths.get(find_profile(service), self._paths[MAIN]))
 
+    def can_profile_read(self, profile: str, service: str) -> bool:
+        """Whether the key of a profile's server opens the file that has a service's entries."""
+        other = find_profile(service)
+        if profile not in self._files or other == profile:
+            return True
+        if other == MAIN or other not in self._files:
+            return False
+        # A restricted parent is open to the keys that were added to it too.
+        return self._list_members(profile) - self._list_members(MAIN) <= self._list_members(other)
+
+    def _list_members(self, profile: str) -> set[tuple[str, ...]]:
+        file = self._files[profile]
+        if file is None:
+            return set()
+        return {names for names in file.lines if len(names) == 1 and file.current_lines(names, "")}
+
     def list_entries(self) -> list[Ref]:
         """Return the entries of the files that can be read; `team list` reports the others."""
         files = [file for file in self._files.values() if file is not None]

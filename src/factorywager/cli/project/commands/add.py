@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from factorywager.cli.options import DryRunOptions, ProjectOptions, argument, flag, option
 from factorywager.cli.project import current
+from factorywager.cli.project.lacking_profiles import describe_new_variables
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.errors import ArgumentValueError, ConflictError
@@ -128,7 +129,10 @@ def run(session: Session, options: Options) -> Result[Declared]:
             "line": line,
             "dry_run": options.dry_run,
         },
-        note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.display_path}:{line}.",
+        note=[
+            f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.display_path}:{line}.",
+            *describe_new_variables(session, project.directory, [options.name]),
+        ],
     )
 
 
