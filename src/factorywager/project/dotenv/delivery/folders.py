@@ -216,7 +216,7 @@ class FolderDelivery:
         # A member's plain variable may yet be dropped, because another app has a different value.
         certain_plain = plain if resolver is self._resolver else {}
         other = OtherProfileFile(self._request, self.router, layout, file, certain_plain, known_values)
-        withheld = [name for name in file.lines if other.is_kept_from_agent(name)]
+        withheld = [name for name in file.lines if other.is_withheld(name)]
         plain.update((yield from self._read_mode_comments(resolver, layout, file, withheld)))
 
         selected_names = [line.name for line in references if other.takes_selected_value(line.name)]
@@ -240,7 +240,7 @@ class FolderDelivery:
             is_comment = line.form == "comment" or line.is_uncommented_uri
             if is_comment and not line.is_shadowed and line.name not in withheld:
                 comments.append(line)
-        if not comments or not self.router.is_loaded(layout, file):
+        if not comments or not (self.router.is_loaded(layout, file) or self._builds_with(resolver, file)):
             return {}
 
         lines_to_read = []
@@ -252,6 +252,15 @@ class FolderDelivery:
         values = yield from self.reader.read_lines(resolver, layout, file, lines_to_read)
         return values
 
+    def _builds_with(self, resolver: Resolver, file: DotenvFile) -> bool:
+        """Whether the command is only a build that loads this file. Beside Django, Vite has comments there."""
+        if resolver.manifest.has_selected_profile or not self.router.is_used_by_build(file):
+            return False
+        from factorywager.project.location import get_current_directory
+        from factorywager.project.survey.scripts.framework_commands import starts_only_build
+
+        return starts_only_build(self._request.argv, get_current_directory())
+
     def _is_chosen_by_outer_run(self, line: DotenvLine) -> bool:
         """Return whether an enclosing `fw run` has set a reference's variable, from a profile or store selected for it.
 
@@ -259,6 +268,9 @@ class FolderDelivery:
         """
         request = self._request
         reference_variable = line.text
+        # Under `fw agent run`, there is no other value.
+        if self._resolver.is_inherited(line.name):
+            return reference_variable in request.environment
         return (
             request.callers_first
             and reference_variable in request.environment

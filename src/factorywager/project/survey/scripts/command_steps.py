@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from itertools import dropwhile, pairwise
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -147,6 +147,21 @@ def _follow_folders(line: str, folder: str) -> Iterator[tuple[list[str], str]]:
             folder = target if os.path.isdir(target) else start
         if raw.rstrip().endswith(")"):  # the end of a subshell
             folder = start
+
+
+def drop_interpreter(step: Step) -> Step:
+    """Return ``jest`` for ``node /app/node_modules/jest/bin/jest.js``, which is how a start hook sees it."""
+    interpreter, *arguments = step.words
+    if not interpreter.startswith(("node", "python")):
+        return step
+
+    script, *rest = list(dropwhile(lambda word: word.startswith("-"), arguments)) or [""]
+    folder, name = os.path.split(script)
+    # A script of the project's own may do anything, whatever its name is.
+    is_beside_interpreter = os.path.isabs(folder) and folder == os.path.dirname(step.argv[-len(step.words)])
+    if not is_beside_interpreter and "node_modules" not in folder.replace("\\", "/").split("/"):
+        return step
+    return step._replace(words=[os.path.splitext(name)[0], *rest])
 
 
 def strip_launchers(argv: Sequence[str]) -> list[str]:

@@ -15,6 +15,7 @@ from factorywager.project.survey.mode_files import is_mentioned, list_sources
 from .next_dev import find_only_command, has_only_options
 
 _SUFFIXES: Final = (".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx")
+_TEST_SUFFIXES: Final = (*_SUFFIXES, ".py", ".ini", ".toml", ".php", ".rb", ".go", ".rs", ".cs", ".exs")
 _SCRIPT_FOLDERS: Final = ("scripts", "bin")
 # A development server puts `development` into such a name.
 _OWN_MODE: Final = r"\.env\.\$\{(?:process\.env\.NODE_ENV|mode)\}"
@@ -26,9 +27,14 @@ def starts_only_build(argv: Sequence[str], directory: str) -> bool:
     return words[:2] in (["next", "build"], ["next", "start"], ["vite", "build"]) and has_only_options(words[2:])
 
 
-def read_app_code(directory: str, top: str) -> str:
-    """Return the JavaScript that the framework may run, as far as it mentions dotenv files. Scripts do not count."""
-    paths = [path for path in list_sources(directory, top) if path.endswith(_SUFFIXES)]
+def read_app_code(directory: str, top: str, *, for_tests: bool = False) -> str:
+    """Return the JavaScript that the framework may run, as far as it mentions dotenv files. Scripts do not count.
+
+    Args:
+        for_tests: whether to add the other languages, and the settings of their test runners.
+    """
+    suffixes = _TEST_SUFFIXES if for_tests else _SUFFIXES
+    paths = [path for path in list_sources(directory, top) if path.endswith(suffixes)]
     configuration = "\n".join(read_text(path) for path in paths if ".config." in os.path.basename(path))
 
     texts = []

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from .command_steps import find_only_step
+from .command_steps import drop_interpreter, find_only_step
 
 _DEV_SUBCOMMANDS: Final = {"next": {"dev"}, "vite": {"dev", "serve"}}  # each is the default
 
@@ -42,7 +42,7 @@ def find_only_command(argv: Sequence[str], directory: str) -> list[str]:
     """Return the words of the one program that a command starts; none if anything else may use a setting."""
     step = find_only_step(argv, directory)
     # `URL=$API_URL next dev` uses one, unlike `NODE_OPTIONS=--inspect next dev`.
-    return [] if step is None or "$" in "".join(step.launchers) else step.words
+    return [] if step is None or "$" in "".join(step.launchers) else drop_interpreter(step).words
 
 
 def has_only_options(arguments: Iterable[str]) -> bool:

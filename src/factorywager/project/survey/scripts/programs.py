@@ -11,15 +11,18 @@ from factorywager.model.paths import get_current_directory
 from factorywager.project.dotenv.syntax.loaders import NODE, PYTHON
 from factorywager.project.location import is_within
 
-from .command_steps import Step, find_only_step, list_steps, split_line
+from .command_steps import Step, drop_interpreter, find_only_step, list_steps, split_line
 from .package_scripts import find_scripts
 
-# Version control, linters, formatters and type checkers, which take nothing from a dotenv file.
-_TOOLING: Final = (
-    r"git|hg|jj|pre-commit|lefthook|lint-staged|commitlint|eslint|prettier|biome|oxlint|stylelint|tsc|vue-tsc"
-    r"|ruff|black|isort|flake8|pylint|mypy|pyright|rubocop|standardrb|phpcs|php-cs-fixer|pint|gofmt|golangci-lint"
-    r"|rustfmt|shellcheck|shfmt|hadolint|go (?:fmt|vet)|cargo (?:fmt|clippy)|(?:next|deno) lint|deno fmt"
-)
+# Linters, formatters and type checkers, which take nothing from a dotenv file.
+_LINTERS: Final = (
+    "commitlint", "eslint", "prettier", "biome", "oxlint", "stylelint", "tsc", "vue-tsc", "ruff", "black", "isort",
+    "flake8", "pylint", "mypy", "pyright", "rubocop", "standardrb", "phpcs", "php-cs-fixer", "pint", "gofmt",
+    "golangci-lint", "rustfmt", "shellcheck", "shfmt", "hadolint", "go fmt", "go vet", "cargo fmt", "cargo clippy",
+    "next lint", "deno lint", "deno fmt",
+)  # fmt: skip
+# Nor does version control, but its hooks may run anything.
+_HOOK_RUNNERS: Final = ("git", "hg", "jj", "pre-commit", "lefthook", "lint-staged")
 _RUNTIME_PROGRAMS: Final = {
     PYTHON: r"python[\d.]*|py|manage\.py|django-admin|flask|fastapi|uvicorn|gunicorn|celery|alembic|pytest",
     NODE: (
@@ -51,11 +54,33 @@ def list_evident_steps(argv: Sequence[str]) -> list[Step]:
 def is_tooling(argv: Sequence[str]) -> bool:
     """Whether a command starts only programs such as git, a linter or a formatter."""
     steps = list_evident_steps(argv)
-    return bool(steps) and all(map(_is_tooling_step, steps))
+    return bool(steps) and all(map(_is_tooling_step, map(drop_interpreter, steps)))
 
 
 def _is_tooling_step(step: Step) -> bool:
-    return re.match(rf"(?:py(?:thon[\d.]*)? -m )?(?:{_TOOLING})(?: |$)", step.command) is not None
+    return _runs_one_of(step, (*_LINTERS, *_HOOK_RUNNERS))
+
+
+def _runs_one_of(step: Step, programs: Sequence[str]) -> bool:
+    words = step.words
+    if words[0].startswith("py") and words[1:2] == ["-m"]:
+        words = words[2:]
+    return "".join(words[:1]) in programs or " ".join(words[:2]) in programs
+
+
+def only_tests_or_lints(steps: Sequence[Step], *, may_test: bool) -> bool:
+    """Whether there are steps, and each is a linter or a test runner that starts no build.
+
+    Args:
+        may_test: whether the command shows tests at all. If not, no expression need be compiled.
+    """
+    for step in map(drop_interpreter, steps):
+        if _runs_one_of(step, _LINTERS):
+            continue
+        # Playwright's configuration may build and start the app.
+        if not may_test or not is_test_step(step) or "playwright" in step.command:
+            return False
+    return bool(steps)
 
 
 def find_runtime(program: str) -> str | None:

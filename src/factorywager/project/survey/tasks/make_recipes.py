@@ -9,7 +9,7 @@ from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.survey.files import MAKEFILES, read_text, remove_comments
-from factorywager.project.survey.scripts.command_steps import split_line
+from factorywager.project.survey.scripts.command_steps import Step, split_line
 from factorywager.project.survey.scripts.programs import is_test_step, is_tooling
 
 _RULE: Final = r"(?m)^([^\s=:][^=:\n]*):(?!:?=)([^#\n]*).*\n((?:\t.*\n|\n|(?:ifn?eq|ifn?def|else|endif)\b.*\n)*)"
@@ -35,14 +35,18 @@ def list_recipe_lines(arguments: Sequence[str], directory: str) -> list[str]:
 
 def runs_only_tests(arguments: Sequence[str], directory: str) -> bool:
     """Whether make runs tests, and at most linters beside them, as for a target such as ``check``."""
+    steps = list_all_steps(arguments, directory)
+    return any(map(is_test_step, steps)) and all(is_test_step(step) or is_tooling(step.words) for step in steps)
+
+
+def list_all_steps(arguments: Sequence[str], directory: str) -> list[Step]:
+    """Return every step that make may run for its arguments; none if there may be others."""
     text = read_makefile(directory)
     recipes = follow_goals(arguments, re.sub(_COMPILED_FILES, "", text))
-    # If make loads a dotenv file, its values may win over those of the tests.
+    # If make loads a dotenv file, its values may win over those of the steps.
     if ".env" in text or not recipes.is_complete:
-        return False
-
-    steps = [step for line in recipes.lines for step in split_line(line, directory)]
-    return any(map(is_test_step, steps)) and all(is_test_step(step) or is_tooling(step.words) for step in steps)
+        return []
+    return [step for line in recipes.lines for step in split_line(line, directory)]
 
 
 def read_makefile(directory: str) -> str:
