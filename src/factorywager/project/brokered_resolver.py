@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from factorywager.errors import AccessDeniedError
+from factorywager.model import Secret
 
 from .nested_runs.inheritance import read_inherited
 from .outcome import ValueOutcome, ValueStatus
@@ -60,6 +62,8 @@ class BrokeredResolver(Resolver):
         name = declaration.variable
         if (inherited := read_inherited(declaration, self._environment)) is not None:
             return inherited
+        if text := self._read_reference(name):
+            return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(os.fsencode(text)), "the environment")
         if not self.manifest.requires(declaration) or self.dotenv.explain_absence(name):
             return ValueOutcome(declaration, ValueStatus.MISSING_OPTIONAL)
         error = AccessDeniedError(
@@ -67,3 +71,12 @@ class BrokeredResolver(Resolver):
             hint=f"run `fw agent rule add {name}` in another terminal, or restart with `--give {name}`",
         )
         return ValueOutcome(declaration, ValueStatus.FAILED, problem=error.message, error=error)
+
+    def _read_reference(self, name: str) -> str | None:
+        """Return what a line such as ``KEY=${FW_KEY_…}`` has got, where the plain variable was left to the loader."""
+        layout = self.dotenv.layout_by_variable.get(name)
+        line = None if layout is None else layout.find_line(name)
+        if line is None or line.form != "reference":
+            return None
+        text = self._environment.get(line.text, "")
+        return None if "\\$" in text else text  # that may be an escape for another loader

@@ -52,6 +52,7 @@ def test_program_authenticates_with_a_placeholder_only_where_a_rule_allows(shop:
         f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
         f"{_PROGRAM} does not get DATABASE_URL, which has no rule; "
         "run `fw agent rule add DATABASE_URL` to add one, or use `--give DATABASE_URL` to pass the real value",
+        f"{_PROGRAM} gets a dummy value for DATABASE_URL, so that your app can start",
         f"{_PROGRAM} is not sandboxed and can still read the store directly; use `fw agent run --sandbox` to prevent "
         f"that",
     ]
@@ -77,7 +78,8 @@ def test_no_proxy_does_not_bypass_the_broker_for_a_host_with_a_rule(shop: Broker
 def test_placeholders_differ_per_run_and_secrets_without_a_rule_are_withheld(shop: BrokerProject) -> None:
     first, second = (shop.behind(*_SHOW).text.strip().split(",") for _ in range(2))
     token, key, database, level = first
-    assert (len(token), token[:4], database, level) == (len(TOKEN), "ghp_", "", "debug")
+    assert (len(token), token[:4], level) == (len(TOKEN), "ghp_", "debug")
+    assert database == "postgresql://fw:fw_withheld@fw-withheld.invalid/1"
     assert key.startswith("fw_stripe_key_")
     assert {token, key}.isdisjoint([TOKEN, *second])  # they are new for each run
     done = shop.behind(*_SHOW, options=["--give", "DATABASE_URL", "--except", "STRIPE_KEY"])
