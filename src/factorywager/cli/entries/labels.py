@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 from .naming import find_manifest, find_project, find_variable
 
@@ -19,6 +20,16 @@ def label_secret(session: Session, ref: Ref) -> str:
     if manifest is None or ref.service == session.shared_service or (variable := find_variable(session, ref)) is None:
         return str(ref)
     return variable if ref.service == manifest.service else f"{variable} ({label_service(session, ref.service)})"
+
+
+def label_for_prompt(session: Session, ref: Ref) -> str:
+    """A secret's name for a prompt. It names the default profile too, so that nobody pastes a live key there."""
+    label = label_secret(session, ref)
+    project = find_project(session, ref.service)
+    if project is None or set(project.profiles) <= {DEFAULT_PROFILE}:
+        return label
+    is_default = project.manifest.find_profile(ref.service) == DEFAULT_PROFILE
+    return f"{label} in the default profile" if is_default else label
 
 
 def label_service(session: Session, service: str) -> str:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from factorywager.addons.rotation.drivers import ENGINES, by_hand, make
 from factorywager.addons.rotation.rotations import Rotations
 from factorywager.cli.changes.team_changes import get_team_copy_updater
-from factorywager.cli.entries.labels import label_secret
+from factorywager.cli.entries.labels import label_for_prompt
 from factorywager.cli.entries.naming import find_project, find_variable
 from factorywager.cli.project import current
 from factorywager.cli.secrets.declaration_rules import reject_path
@@ -72,7 +72,7 @@ def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: M
 
     def ask_for_value(question: str) -> Secret:
         if name == "by-hand" and find_variable(session, means.ref) is not None:
-            question = by_hand.format_question(escape_text(label_secret(session, means.ref)), means)
+            question = by_hand.format_question(escape_text(label_for_prompt(session, means.ref)), means)
         return ask(means.ref, question)
 
     return (yield from make(name, means._replace(ask=ask_for_value)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -13,6 +13,7 @@ from factorywager.cli.changes.team_changes import get_team_copy_updater
 from factorywager.cli.entries.hints import format_entry_command
 from factorywager.cli.entries.labels import label_secret
 from factorywager.cli.entries.naming import find_project, find_variable
+from factorywager.cli.project import current
 from factorywager.cli.results import Result, Table
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.cli.times import format_iso_seconds, format_local
@@ -22,6 +23,7 @@ from factorywager.matching.parts import find_secret_parts
 from factorywager.model import Ref
 from factorywager.model.paths import make_relative_path
 from factorywager.model.plurals import join_first, join_with_and
+from factorywager.project.inventory import list_other_entries
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.records.journal import Journal, Stage
 
@@ -54,6 +56,28 @@ def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
     for ref, text in session.run(read_text_values(other.operations, task.ref.service, everywhere=False)).items():
         if ref not in task.refs and contains_secret(text, secrets):
             warn_of_copy(session, ref, f" in {other.name_other_place(ref)}", other.operations.name)
+
+
+def mention_other_profiles(session: Session, task: RotationTask) -> None:
+    """Name the profiles with a value of their own, if the user has selected none and may mean one of those."""
+    project = find_project(session, task.ref.service)
+    variable = find_variable(session, task.ref)
+    if project is None or variable is None or project.manifest.has_selected_profile:
+        return
+
+    places = []
+    with suppress(FactoryWagerError), closing(current.create_resolver(session, project)) as resolver:
+        places = session.run(list_other_entries(resolver, ("store", "team")))
+    services = [place.ref.service for place in places if place.ref is not None and place.variable == variable]
+    profiles = [profile for profile in project.profiles if f"{task.ref.service}/{profile}" in services]
+    if not profiles:
+        return
+
+    option = profiles[0] if len(profiles) == 1 else "NAME"
+    session.output.note(
+        f"This replaces {variable} only in the default profile. "
+        f"For the separate value of {join_with_and(profiles)}, use `--profile {option}`."
+    )
 
 
 def warn_of_copy(session: Session, ref: Ref, where: str = "", store: str | None = None) -> None:

@@ -69,6 +69,7 @@ from .report import (
     describe_rotation,
     join_places,
     label_rotated,
+    mention_other_profiles,
     warn_of_copies,
     warn_of_kept_secrets,
 )
@@ -281,6 +282,8 @@ def _rotate(
     task = _build_task(session, options, options.name, options.driver, next(iter(app_entries), None))
     _check_covered(session, options.name, task, app_entries)
     warn_of_copies(session, rotations, task)
+    if task.leaked or task.driver == "by-hand":
+        mention_other_profiles(session, task)
 
     if options.dry_run:
         accepted = session.run(rotations.check_writable(task))
