@@ -8,7 +8,9 @@ import sys
 import pytest
 
 from factorywager.stores.team.file import TeamFileContents, decode_team_file, encode_team_file, encrypt_line, new_key
+from factorywager.stores.team.storage import stat_branches
 from factorywager.stores.team.unlocked_file import encrypt_keys_to_members
+from factorywager.testing.waiting import eventually
 from harness.colleagues import DEVELOPMENT, LIVE, Colleague, import_project
 
 pytestmark = [pytest.mark.external, pytest.mark.linux("a mount namespace")]
@@ -82,6 +84,26 @@ def test_every_reader_gets_the_newer_value_after_a_rollback(alice, server):
     code = "import factorywager, os; factorywager.load(profile='production'); print(os.environ['API_KEY'])"
     assert server.start(sys.executable, "-c", code).text.strip() == NEW
     assert server.git("status --porcelain").text == ""
+
+
+def test_git_is_asked_again_only_after_a_branch_has_changed(alice, server):
+    calls = server.home / "calls"
+    spy = server.home / "bin" / "git"
+    spy.parent.mkdir()
+    spy.write_text(f'#!/bin/sh\necho >> {calls}\nexec {shutil.which("git")} "$@"\n')
+    spy.chmod(0o755)
+    server.env["PATH"] = f"{spy.parent}:{server.env['PATH']}"
+
+    def starts_without_git():
+        calls.write_text("")
+        start(server)
+        return not calls.read_text()
+
+    eventually(starts_without_git, "a start without git")
+    rotate(alice)
+    server.git("fetch -q")
+    eventually(lambda: stat_branches(str(server.directory / "factorywager.team")) is not None, "the fetch to age")
+    assert start(server) == (NEW, "")
 
 
 def test_a_rollback_changes_nothing_for_development(alice):

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from contextlib import suppress
-from copy import copy
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
@@ -29,7 +28,7 @@ if TYPE_CHECKING:
     from .search import ChainLookup
 
 _ADVICE: Final = (
-    "run `git fetch`, or copy the newest factorywager*.team files here "
+    "fetch the main branch, or copy its factorywager*.team files here "
     "(if that change was discarded or reverted, run `fw team trust`)"
 )
 
@@ -55,10 +54,9 @@ class DeployedTeamSource(StoreSource):
         yield from self._find_versions(self.operations.until(deadline), wanted)
         answer = SourceAnswer({})
         for operations, group in self._group(wanted):
-            source = copy(self)
-            source.operations = operations
+            source = StoreSource(self.name, operations, self._manifest, self._service, self._may_reach)
             try:
-                part = yield from StoreSource.read(source, group, deadline, unlock=unlock)
+                part = yield from source.read(group, deadline, unlock=unlock)
             except FactoryWagerError as error:  # the other version's values are still good
                 part = SourceAnswer({}, dict.fromkeys((declaration.variable for declaration in group), error))
             answer = SourceAnswer(

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from factorywager.stores.store import Terms
     from factorywager.stores.team.advice import CheckoutAdvice
     from factorywager.stores.team.checkout import Purpose, Readers, TeamCheckout
-    from factorywager.stores.team.rollback import BranchVersion
+    from factorywager.stores.team.rollback import BranchVersion, MainBranches
     from factorywager.stores.team.store import TeamStore
 
 T = TypeVar("T")
@@ -44,15 +44,13 @@ def find_replaced_values(
 
 
 def find_superseded_entries(team: Operations, refs: Collection[Ref]) -> Flow[set[Ref]]:
-    """See `TeamCheckout.find_superseded_entries`."""
-    return _ask_checkout(team, lambda checkout, terms: checkout.find_superseded_entries(refs, terms))
+    """See `MainBranches.find_superseded`."""
+    return _ask_main_branches(team, lambda branches, terms: branches.find_superseded(refs, terms))
 
 
 def find_branch_versions(team: Operations, entries: Mapping[str, Sequence[Ref]]) -> Flow[dict[str, BranchVersion]]:
     """See `MainBranches.find_versions`."""
-    return team.internally("compared with the main branch").administer(
-        Verb.STATUS, lambda store, terms: cast("TeamStore", store).main_branches.find_versions(entries, terms)
-    )
+    return _ask_main_branches(team, lambda branches, terms: branches.find_versions(entries, terms))
 
 
 def find_exposed_values(team: Operations, values: Mapping[Ref, Secret | None]) -> Flow[set[Ref]]:
@@ -88,3 +86,8 @@ def is_outsider(team: Operations, service: str) -> Flow[bool]:
 def _ask_checkout(team: Operations, ask: Callable[[TeamCheckout, Terms], Flow[T]]) -> Flow[T]:
     operations = team.internally("compared with the team files seen before")
     return operations.administer(Verb.STATUS, lambda store, terms: ask(cast("TeamStore", store).checkout, terms))
+
+
+def _ask_main_branches(team: Operations, ask: Callable[[MainBranches, Terms], Flow[T]]) -> Flow[T]:
+    operations = team.internally("compared with the main branch")
+    return operations.administer(Verb.STATUS, lambda store, terms: ask(cast("TeamStore", store).main_branches, terms))

@@ -48,20 +48,22 @@ def read_long_branches(path: str) -> dict[bytes, bool]:
     return {raw: branch.is_main for raw, branch in read_versions(top, branches, [path]).items()}
 
 
-def list_differing_branches(files: Mapping[str, bytes]) -> list[Branch]:
+def list_differing_branches(files: Mapping[str, bytes]) -> list[Branch] | None:
     """Return the main branches, the fetched ones first; none if they all have these contents at these paths.
 
-    Every start of a deployment asks this, so it takes only two git calls.
+    The result is ``None`` if git finds no such file on a main branch, or cannot tell.
     """
     top = _find_repository(next(iter(files)))
     if top is None:
-        return []
+        return None
     from factorywager.system.branches import list_long_branches
     from factorywager.system.git import parse_blobs, run_git
 
     branches = [branch for branch in list_long_branches(top) if branch.is_main]
     names = "".join(f"{branch.format_blob_name(path)}\n" for branch in branches for path in files)
     blobs = parse_blobs(run_git(top, "cat-file", "--batch", stdin=os.fsencode(names)) or b"")
+    if not blobs:
+        return None
     return [] if {*blobs.values()} <= {*files.values()} else branches
 
 
@@ -82,7 +84,7 @@ def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
 
 
 def _decode_rows(rows: Iterable[bytes]) -> TeamFileContents:
-    raw = b"\n".join(filter(parse_line_names, rows))
+    raw = b"\n".join(row for row in rows if parse_line_names(row))
     return decode_team_file(raw) if raw else TeamFileContents((), {})
 
 

@@ -6,7 +6,7 @@ once that line is authenticated.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -16,11 +16,15 @@ from factorywager.model import Ref
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.stores.store import Terms
 
+from . import storage
 from .file import TeamFileContents, TeamLine
 from .history import list_differing_branches
 from .profiles import MAIN, find_profile, locate_profile_file
 
 if TYPE_CHECKING:
+    from factorywager.system.branches import Branch
+
+    from .access import TeamAccess
     from .branch_store import BranchStore
     from .main_access import MainAccess
 
@@ -75,16 +79,43 @@ class MainBranches:
                 versions[variable] = version
         return versions
 
+    def find_superseded(self, refs: Iterable[Ref], terms: Terms) -> Flow[set[Ref]]:
+        """Return the entries whose line this user has seen replaced by a value, except on an unmerged branch.
+
+        It asks git only if there is such a line.
+        """
+        by_service: dict[str, list[Ref]] = {}
+        for ref in refs:
+            by_service.setdefault(ref.service, []).append(ref)
+
+        superseded: set[Ref] = set()
+        for service, group in by_service.items():
+            access = yield from self._main.select(service, terms)
+            contents = (yield from access.read(terms)).contents
+            record = yield from access.load_record(terms)
+            lines = {ref: line.identity for ref in group for line in contents.current_lines(ref, "")}
+            if record.replaced.isdisjoint(lines.values()):
+                continue
+            from .older import locate_newer_lines
+
+            # A deletion alone leaves no newer value to use.
+            last = {names: versions[-1].identity for names, versions in record.list_versions().items()}
+            changed = [ref for ref, line in lines.items() if line in record.replaced and last.get(ref) != line]
+            newer = yield from locate_newer_lines(access, changed, terms)
+            superseded.update(ref for ref, branch in newer.items() if branch is None or branch.is_main)
+        return superseded
+
     def _open_differing(self, profiles: set[str], terms: Terms) -> Flow[Sequence[BranchStore]]:
         path = self._main.path
-        files = {path: (yield from self._main.read_bytes(terms))}
-        for profile in profiles - {MAIN}:
+        access: TeamAccess = self._main
+        files = {path: (yield from access.read_bytes(terms))}
+        for profile in sorted(profiles - {MAIN}):
             access = yield from self._main.select(f"/{profile}", terms)
             files[locate_profile_file(path, profile)] = yield from access.read_bytes(terms)
 
         if files != self._compared[0]:
             stores = []
-            for branch in (yield Work(lambda: list_differing_branches(files), terms.deadline)):
+            for branch in (yield from _list_differing(access, files, terms)):
                 from .branch_store import BranchStore
 
                 stores.append(BranchStore(self._main, branch))
@@ -111,6 +142,22 @@ class _ServiceFiles(NamedTuple):
     own: TeamFileContents
     key: str | None
     on_branches: Mapping[BranchStore, TeamFileContents]
+
+
+def _list_differing(access: TeamAccess, files: Mapping[str, bytes], terms: Terms) -> Flow[Sequence[Branch]]:
+    """See `list_differing_branches`. Once the files were equal, git is asked only after a change."""
+    state: list[object] | None = yield Work(lambda: storage.stat_branches(access.path), terms.deadline)
+    mark = b"\0".join([repr((state, *files)).encode(), *files.values()])
+    with suppress(AccessDeniedError):  # a key that is newer than the commit finds no record
+        if (yield from access.load_record(terms)).has_tried(mark):
+            return ()
+
+    branches: list[Branch] | None = yield Work(lambda: list_differing_branches(files), terms.deadline)
+    if branches == [] and state is not None:
+        with suppress(AccessDeniedError):
+            records = yield from access.open_records(terms)
+            yield from records.update_record(lambda record: record.mark_tried(mark), is_optional=True)
+    return branches or ()
 
 
 def _find_version(files: _ServiceFiles, ref: Ref, terms: Terms) -> Flow[BranchVersion | None]:
