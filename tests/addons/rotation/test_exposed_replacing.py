@@ -116,7 +116,7 @@ def test_rotate_exposed_stores_a_typed_value_without_running_the_declared_driver
 @pytest.mark.parametrize(("length", "is_stored"), [(11, False), (12, True)])
 def test_rotate_exposed_rejects_a_much_shorter_value_only_below_twelve_characters(manual, length, is_stored):
     manual.alice.share(LIVE * 2)
-    manual.alice.fw(f"team add bob {SOMEBODY} {PRODUCTION}")
+    manual.alice.fw(f"team add bob {SOMEBODY}")
     manual.alice.fw("team remove bob")
     done = manual.alice.fw(REPLACE, stdin=NEW[:length], status=NEEDS_ATTENTION)
     assert ("much shorter than the old one" in done.err) != is_stored

@@ -94,13 +94,11 @@ def test_team_remove_rejects_a_profile_that_has_no_member_list(restricted, profi
     assert alice.read_files() == before
 
 
-def test_team_add_and_remove_warn_that_the_profile_option_is_ignored_for_an_unrestricted_profile(team, tmp_path):
+def test_team_remove_warns_that_the_profile_option_is_ignored_for_an_unrestricted_profile(team):
     alice, _, _ = team
     alice.fw("team remove bob --profile prodution", status=2)
-    for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').fw('team key').text}"):
-        done = alice.fw(f"team {words} --profile production")
-        assert "--profile has no effect" in done.err
-    assert [member["name"] for member in alice.read_team()["members"]] == ["alice", "carol", "dave"]
+    assert "--profile has no effect" in alice.fw("team remove bob --profile production").err
+    assert [member["name"] for member in alice.read_team()["members"]] == ["alice", "carol"]
 
 
 def test_team_remove_by_someone_outside_a_restricted_profile_names_who_must_finish_the_removal(restricted):

@@ -58,6 +58,16 @@ def test_server_gets_its_profile_also_with_optional_and_default_values(team):
     server.fw(f"check {PRODUCTION}")
 
 
+def test_push_with_a_profile_key_skips_an_inherited_value_unless_it_is_named(team):
+    team.declare("[secrets.DEV_TOKEN]\nrequired = false")
+    team.alice.fw("set DEV_TOKEN --store team", stdin="made-up")
+    (team.root / "other").mkdir()
+    server = Member(team, "server")
+    server.push(f"{PRODUCTION} --only DEV_TOKEN", "other", status=4)
+    server.push(host="other")
+    assert {path.name: path.read_text() for path in (team.root / "other").iterdir()} == {"API_KEY": LIVE}
+
+
 @pytest.mark.parametrize("line", ["run -- true", "get API_KEY", "check", "export --secrets", "setup"])
 def test_server_without_its_profile_stops_and_changes_nothing(team, line):
     before = read_files(team)

@@ -133,7 +133,8 @@ def test_team_commands_at_a_monorepo_root_manage_a_profile_declared_only_by_an_a
     alice = create_team(tmp_path, {"web/factorywager.toml": format_manifest("web")})
     alice.fw("team restrict production")
     (alice.directory / "factorywager.toml").write_text('[project]\nname = "root"\n')
-    alice.fw(f"team add bob {SOMEBODY} --profile production")
+    alice.fw(f"team add bob {SOMEBODY}")
+    alice.fw("team add bob --profile production")
     assert alice.read_team()["profiles"][0]["members"] == ["alice", "bob"]
     alice.directory /= "web"
     alice.fw("set API_KEY --profile production --store team", stdin=LIVE)

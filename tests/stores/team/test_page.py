@@ -128,7 +128,7 @@ def test_commands_of_the_team_guide_work(shells: list[Shell]) -> None:
     follow(GUIDE["When your copy differs from the team's"], alice, statuses={"fw team push": 22})
 
     _prepare_production(alice)
-    _type(alice, f"fw team add deploy {SOMEBODY}")
+    _type(alice, f"echo {SOMEBODY} > server.pub")
     _type(alice, "ssh-keygen -q -t ed25519 -N '' -f ~/carol", "fw team add carol ~/carol.pub")
     follow(GUIDE["Restrict a profile"], alice)
     follow(GUIDE["Remove a member"], alice)
