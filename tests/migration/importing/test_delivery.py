@@ -78,7 +78,7 @@ def test_fw_run_with_broker_sets_reference_variables_to_the_placeholder_not_the_
     got = run_env(command, "--broker", env={"API_KEY": f"mine{OTHER}"})
     assert got[find_reference(command, ".env", "API_KEY")] == got["API_KEY"] != ""
     assert got[find_reference(command, ".env.production", "API_KEY")] == got["API_KEY"]
-    assert got[both] == ""
+    assert "@fw-withheld.invalid" in got[both]
     assert SECRET not in str(got)
     assert OTHER not in str(got)
 

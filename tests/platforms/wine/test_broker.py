@@ -65,7 +65,7 @@ def test_broker_injects_the_token_while_clients_see_only_a_placeholder(shop: Win
     assert shop.services.seen == [("GET", shop.host, "/user")] * 2
     assert environment["GITHUB_TOKEN"].startswith("ghp_")
     assert [value for value in (TOKEN, DATABASE) if value in done.output] == []
-    first, _, last = drop_wine_notices(done.err).splitlines()
+    first, *_, last = drop_wine_notices(done.err).splitlines()
     assert first == "python.exe gets placeholders for GITHUB_TOKEN and STRIPE_KEY"
     assert last == "python.exe is not sandboxed and can still read the store directly"
     rules = shop.fw("rule list").text

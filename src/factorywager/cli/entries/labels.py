@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
-from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 from .naming import find_manifest, find_project, find_variable
 
@@ -26,10 +25,13 @@ def label_for_prompt(session: Session, ref: Ref) -> str:
     """A secret's name for a prompt. It names the default profile too, so that nobody pastes a live key there."""
     label = label_secret(session, ref)
     project = find_project(session, ref.service)
-    if project is None or set(project.profiles) <= {DEFAULT_PROFILE}:
+    if project is None:
         return label
+    from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+
+    has_others = any(profile != DEFAULT_PROFILE for profile in project.profiles)
     is_default = project.manifest.find_profile(ref.service) == DEFAULT_PROFILE
-    return f"{label} in the default profile" if is_default else label
+    return f"{label} in the default profile" if is_default and has_others else label
 
 
 def label_service(session: Session, service: str) -> str:

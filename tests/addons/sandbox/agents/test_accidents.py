@@ -167,4 +167,4 @@ def test_an_app_that_uses_the_library_gets_placeholders(machine: Workstation, im
     _assert_hidden(output)
     seen = json.loads(output)
     assert (seen["resolved"], seen["resolved"][:4]) == (seen["GITHUB_TOKEN"], "ghp_")
-    assert "did not pass OTHER" in seen["other"]
+    assert seen["other"].startswith("fw_withheld_other_")
