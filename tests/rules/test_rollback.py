@@ -248,10 +248,18 @@ def test_a_renamed_secret_has_the_value_of_its_new_name(alice, server):
     assert start(server) == (NEW, "")
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("value", [LIVE, NEW])
-@pytest.mark.parametrize("restricted", ["before", "after", "never"])
+@pytest.mark.parametrize(
+    ("restricted", "value"),
+    [
+        ("before", NEW),
+        *(pytest.param(when, LIVE, marks=pytest.mark.long) for when in ("before", "after", "never")),
+        *(pytest.param(when, NEW, marks=pytest.mark.long) for when in ("after", "never")),
+    ],
+)
 def test_a_key_that_is_newer_than_the_commit_starts_it(alice, restricted, value):
+    with (alice.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write("\n[secrets.DEBUG_TOKEN]\nprofile.production.required = false\n")
+    alice.fw("set DEBUG_TOKEN --store team --yes", stdin=OTHER)  # which only development has
     if restricted == "before":
         alice.fw("team restrict production")
     tag(alice)

@@ -74,9 +74,12 @@ class MainBranches:
                     files[ref.service] = yield from self._read_service(ref.service, branches, terms)
                 if files[ref.service].own.current_lines(ref, ""):
                     present.append(ref)
-            ref = (present or refs)[0]
-            if (version := (yield from _find_version(files[ref.service], ref, terms))) is not None:
-                versions[variable] = version
+
+            # Even to find that the profile has no entry of its own, a key must open the profile's file.
+            for ref in dict.fromkeys([*present[:1], refs[0]]):
+                if (version := (yield from _find_version(files[ref.service], ref, terms))) is not None:
+                    versions[variable] = version
+                    break
         return versions
 
     def find_superseded(self, refs: Iterable[Ref], terms: Terms) -> Flow[set[Ref]]:
