@@ -77,8 +77,9 @@ def test_check_reports_missing_values_and_generates_none(project: CommandLine) -
     }
     assert project.fw("list --all --json").out == b"[]\n"
     assert "fw setup DB_PASSWORD PORT MADE" in done.err
-    assert done.err.count("\n") == 2
-    assert done.err.startswith("error: p: 5 variables, 4 problems found\n")
+    lacking, error, _ = done.err.splitlines()
+    assert lacking.startswith("The profile prod lacks DB_PASSWORD, PORT, URL;")
+    assert error == "error: p: 5 variables, 4 problems found"
     assert done.text.splitlines()[:2] == ["DB_PASSWORD is missing", "PORT is missing"]
     assert b"MAYBE" not in done.out
     assert re.search(rb"MAYBE +not set \(optional\)", project.fw("check --verbose", status=3).out)

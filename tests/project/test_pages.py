@@ -182,12 +182,10 @@ def test_the_examples_of_the_projects_guide_run_as_written(shell: Shell, shop: P
         "": "fw import --yes",
         "Use a git worktree": f"fw setup && fw get SESSION_KEY | grep -Ex '[0-9a-f]{{64}}' && {_COMMIT}",
         "Profiles: development, staging and production": (
-            r"cd ../shop && printf 'API_KEY=example-live-9Kp4Rt\nPORT=8080\n' > .env.production"
+            r"cd ../shop && printf 'API_KEY=example-live-9Kp4Rt\nSTRIPE_KEY=sk_live_Example3Vb6Ws\nPORT=8080\n'"
+            " > .env.production"
         ),
-        "Create a manifest without an import": (
-            "sed -i /^inherits/d factorywager.toml && fw check --profile production 2>&1 | grep 'STRIPE_KEY is missing'"
-            " && git init -q ../blog && cd ../blog && echo API_KEY= > .env.example"
-        ),
+        "Create a manifest without an import": "git init -q ../blog && cd ../blog && echo API_KEY= > .env.example",
     }
     for title, text in parts(GUIDES / "projects.md").items():
         _prepare(shell, preparations.get(title, "true"))

@@ -208,7 +208,7 @@ def test_an_inherited_value_does_not_stand_in_for_an_unshared_one(tmp_path):
 
 def test_the_check_names_an_optional_secret_that_only_development_has(alice):
     declare(alice, "required = false")
-    assert "The profile production starts without development's SESSION_SECRET." in alice.fw(CHECK).err
+    assert "The profile production does without development's SESSION_SECRET." in alice.fw(CHECK).err
 
 
 def test_a_monorepos_root_and_its_app_both_name_the_apps_unshared_secret(tmp_path):

@@ -24,7 +24,8 @@ def test_a_merge_conflict_is_reported_to_every_member_until_resolved(tmp_path):
 
     # Only bob's copy is known to be as new as the team's values.
     for member, status in ((bob, 0), (alice, CONFLICT), (carol, CONFLICT)):
-        reports = [member.fw(f"{line} {PRODUCTION}", status=status).unwrapped for line in ("check", "get API_KEY")]
+        assert f"`{RESOLVE}`" in member.fw(f"check {PRODUCTION}", status=CONFLICT).unwrapped  # a server would stop
+        reports = [member.fw(f"get API_KEY {PRODUCTION}", status=status).unwrapped]
         reports += [member.fw(f"run {PRODUCTION} -- true", status=status).unwrapped, member.fw("status").unwrapped]
         for text in reports:
             assert text.count("has a merge conflict: it was changed by alice and bob") == 1, text

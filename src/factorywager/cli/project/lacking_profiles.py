@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from factorywager.project.deployment.profile_states import ProfileState, ProfileSurvey
     from factorywager.project.resolver import Resolver
 
+_MAX_LINES: Final = 4
 _MAX_NAMES: Final = 3  # in a line
 _MAX_NAMES_IN_COMMAND: Final = 10
 
@@ -88,6 +89,14 @@ def describe_lacking(session: Session, states: Iterable[ProfileState]) -> list[s
         names = join_first(state.lacking, _MAX_NAMES)
         lines.append(f"The profile {state.profile} lacks {names}{app}; {advise_supplying(state, state.lacking)}.")
     return lines
+
+
+def limit_lines(lines: Sequence[str]) -> Sequence[str]:
+    """Shorten the lines of `describe_lacking`. A monorepo may have one for each app and profile."""
+    if len(lines) <= _MAX_LINES:
+        return lines
+    shown = _MAX_LINES - 1
+    return [*lines[:shown], f"{len(lines) - shown} more lack a value; run `fw check --profile NAME` to see which."]
 
 
 def advise_supplying(state: ProfileState, names: Sequence[str], *, pushes_new: bool = False) -> str:

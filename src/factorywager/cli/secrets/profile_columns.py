@@ -6,7 +6,7 @@ from contextlib import closing
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from factorywager.cli.project.lacking_profiles import describe_lacking, list_folder_variables
+from factorywager.cli.project.lacking_profiles import describe_lacking, limit_lines, list_folder_variables
 from factorywager.model.plurals import join_first
 from factorywager.project.deployment.profile_states import ProfileSurvey
 from factorywager.system.terminal.width import display_width, terminal_width
@@ -73,14 +73,20 @@ class ProfileColumns:
         self._hidden = [profile for profile in columns if profile not in shown]
         return [[profile, *cells] for profile, cells in columns.items() if profile in shown]
 
-    def list_notes(self) -> list[str]:
-        """Return the lines below the table; call `build` first."""
+    def list_notes(self, *, is_complete: bool) -> list[str]:
+        """Return the lines below the table; call `build` first.
+
+        Args:
+            is_complete: whether no pattern limits the rows.
+        """
         notes = []
         if self._hidden:
             notes.append(f"No room for {join_first(self._hidden)}; select one with --profile.")
         if closed := list(dict.fromkeys(state.profile for state in self._list_states() if state.is_closed)):
             notes.append(f"You may not read {join_first(closed)}.")
-        return notes + describe_lacking(self._session, self._list_states())
+        if is_complete:
+            notes += limit_lines(describe_lacking(self._session, self._list_states()))
+        return notes
 
     def _list_states(self) -> list[ProfileState]:
         return [state for states in self._states.values() for state in states.values()]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from contextlib import closing
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -34,13 +33,15 @@ class CheckedApp(NamedTuple):
     Attributes:
         errors: their messages do not name the app.
         inherited: see `find_inherited`.
-        notes: about deployments; they do not change the result.
+        notes: about the selected deployment.
+        lacking: see `describe_other_profiles`.
     """
 
     folder: str
     errors: list[FactoryWagerError]
     inherited: dict[str, str]
     notes: list[str]
+    lacking: list[str]
 
 
 def check_apps(session: Session, warnings: list[str], *, offline: bool, has_failed: bool) -> list[CheckedApp]:
@@ -52,38 +53,38 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
     """
     root = current.resolver(session)
     folders = root.project.list_member_folders()
-    errors: dict[str, list[FactoryWagerError]] = {}
-    inherited: dict[str, dict[str, str]] = defaultdict(dict)
-    notes: dict[str, list[str]] = defaultdict(list)
+    results = {folder: _start_result(folder) for folder in folders}
     with make_step_progress(session.output) as progress:
-        for done, folder in enumerate(folders):
+        for done, (folder, result) in enumerate(results.items()):
             progress(Progress("checking the apps", done, len(folders)))
-            errors[folder] = []
             try:
                 with closing(root.open_directory(folder, profile=None)) as app:
                     # The root's files include those of every app, so they are read only once.
                     for layout, above in zip(app.dotenv.layouts, root.dotenv.layouts, strict=False):
                         layout.reuse_files(above)
-                    _check_app(session, app, warnings, inherited[folder], notes[folder], offline=offline)
+                    _check_app(session, app, warnings, result, offline=offline)
             except FactoryWagerError as error:
-                errors[folder].append(error)
+                result.errors.insert(0, error)
                 if is_about_store(error):
                     offline = True
 
         if not offline:
             progress(Progress("checking the start from the root", len(folders), len(folders)))
             try:
-                _check_start_from_root(session, errors, warnings)
+                _check_start_from_root(session, results, warnings)
             except FactoryWagerError:
-                if not (has_failed or any(errors.values())):  # otherwise, the report has its cause
+                # Otherwise, the report has its cause.
+                if not (has_failed or any(result.errors for result in results.values())):
                     raise
-    return [CheckedApp(format_path(folder), errors[folder], inherited[folder], notes[folder]) for folder in errors]
+    return list(results.values())
 
 
-def _check_app(
-    session: Session, app: Resolver, warnings: list[str], inherited: dict[str, str], notes: list[str], *, offline: bool
-) -> None:
-    """Raise what keeps an app from getting its own values in its own folder, and fill ``inherited`` and ``notes``."""
+def _start_result(folder: str) -> CheckedApp:
+    return CheckedApp(format_path(folder), errors=[], inherited={}, notes=[], lacking=[])
+
+
+def _check_app(session: Session, app: Resolver, warnings: list[str], result: CheckedApp, *, offline: bool) -> None:
+    """Raise what keeps an app from getting its own values in its own folder, and put the rest into ``result``."""
     if error := find_copy_error(app.project):
         raise error
     if offline:
@@ -92,15 +93,14 @@ def _check_app(
     warnings += describe_ignored_entries(session, app)
     outcomes = session.run(app.predict_run(app.list_own_variables(current.project(session).manifest)))
     try:
-        inherited.update(find_inherited(session, app, outcomes))
-        notes += describe_withheld(app, outcomes, format_path(app.project.directory))
-        if not any(is_about_store(outcome.error) for outcome in outcomes.values() if not outcome.is_protected):
-            notes += describe_other_profiles(session, app)
-        app.require(outcomes, is_for_run=False)
+        result.inherited.update(find_inherited(session, app, outcomes))
+        result.notes.extend(describe_withheld(app, outcomes, result.folder))
+        result.lacking.extend(describe_other_profiles(session, app, outcomes))
         if clone := check_clone(session, app, outcomes):
-            notes += clone.describe_unshared()
-            if lacking := clone.find_error():
-                raise lacking
+            result.notes.extend(clone.describe_unshared())
+            result.errors.extend(filter(None, [clone.find_error()]))
+
+        app.require(outcomes, is_for_run=False)
         if app.manifest.dotenvs and (conflict := session.run(try_delivery(app, outcomes, warnings))):
             raise conflict
         _require_linked(session, app)
@@ -155,14 +155,15 @@ def describe_ignored_entries(session: Session, app: Resolver) -> list[str]:
     ]
 
 
-def _check_start_from_root(session: Session, errors: dict[str, list[FactoryWagerError]], warnings: list[str]) -> None:
+def _check_start_from_root(session: Session, results: dict[str, CheckedApp], warnings: list[str]) -> None:
     """Add an error for each app that lacks a value if one command at the root starts them all."""
     root = current.resolver(session)
     names: dict[tuple[str, str], list[str]] = {}
     for folder, name, remedy in session.run(try_workspace(root, warnings)):
         names.setdefault((folder, remedy), []).append(name)
     for (folder, remedy), lacking in names.items():
-        errors.setdefault(folder, []).append(_make_undelivered_error(root, remedy, join_first(lacking)))
+        result = results.setdefault(folder, _start_result(folder))
+        result.errors.append(_make_undelivered_error(root, remedy, join_first(lacking)))
 
 
 def _make_undelivered_error(root: Resolver, remedy: str, names: str) -> NotFoundError:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from factorywager.cli.project.lacking_profiles import advise_supplying, describe_deployments, get_survey
 from factorywager.errors import CorruptError, NotFoundError
 from factorywager.model.plurals import join_first
 from factorywager.project.manifest.deployed_profiles import is_deployed_profile
 from factorywager.project.outcome import ValueStatus
+from factorywager.project.requirement import describe_problem
 
 from .app_errors import is_about_store
 
@@ -34,11 +36,8 @@ def check_clone(session: Session, resolver: Resolver, outcomes: Mapping[str, Val
     # A job is a fresh clone, and its variables are meant for it.
     if not resolver.doubts_shell:
         return None
-    # The error of a store or a restriction is the whole report.
-    failed = [outcome for outcome in outcomes.values() if not outcome.is_protected]
-    if any(outcome.is_restricted or is_about_store(outcome.error) for outcome in failed):
+    if _has_store_failed(outcomes):
         return None
-    from factorywager.cli.project.lacking_profiles import get_survey
     from factorywager.project.team.profile_keys import has_profile_key
 
     # So is a server, with its own variables and files.
@@ -46,6 +45,12 @@ def check_clone(session: Session, resolver: Resolver, outcomes: Mapping[str, Val
         return None
     state = session.run(get_survey(session).check_profile(resolver, list(outcomes)))
     return CloneCheck(state, outcomes) if state.is_shared else None
+
+
+def _has_store_failed(outcomes: Mapping[str, ValueOutcome]) -> bool:
+    """Whether the error of a store or a restriction is the whole report. Asking again would only wait again."""
+    failed = [outcome for outcome in outcomes.values() if not outcome.is_protected]
+    return any(outcome.is_restricted or is_about_store(outcome.error) for outcome in failed)
 
 
 class CloneCheck:
@@ -69,9 +74,6 @@ class CloneCheck:
 
     def find_error(self) -> FactoryWagerError | None:
         """Return the error for the problems that only the clone has."""
-        from factorywager.cli.project.lacking_profiles import advise_supplying
-        from factorywager.project.requirement import describe_problem
-
         state = self._state
         problems = [gap for name, gap in self.gaps.items() if state.variables[name].is_lacking]
         present = [name for name, outcome in self._outcomes.items() if outcome.is_present and name not in self.gaps]
@@ -80,48 +82,54 @@ class CloneCheck:
         if not problems and not grouped:
             return None
 
+        lines = [*(describe_problem(problem, with_places=False) for problem in problems), *map(str, groups)]
+        message = "\n  ".join(lines)
+
+        # A merge conflict or a damaged file has its own status and remedy.
+        for cause in filter(None, (problem.error for problem in problems)):
+            return type(cause)(message, hint=cause.hint)
+
         names = list(dict.fromkeys([*(problem.name for problem in problems), *grouped]))
         hint = advise_supplying(state, names, pushes_new=True)
-        is_invalid = not grouped and all(problem.is_error for problem in problems)
-        if not is_invalid:
-            chain = f'profile.{state.profile}.chain = ["store", "env"]'
-            hint += f"; or declare `{chain}` for one that its host supplies"
-        lines = [*(describe_problem(problem, with_places=False) for problem in problems), *map(str, groups)]
-        return (CorruptError if is_invalid else NotFoundError)("\n  ".join(lines), hint=hint)
+        if not grouped and all(problem.is_error for problem in problems):
+            return CorruptError(message, hint=hint)
+        chain = f'profile.{state.profile}.chain = ["store", "env"]'
+        return NotFoundError(message, hint=f"{hint}; or declare `{chain}` for one that its host supplies")
 
     def describe_unshared(self) -> Iterator[str]:
         """Yield a line if the user has stored values that a clone does without."""
-        from factorywager.cli.project.lacking_profiles import advise_supplying
-
         state = self._state
         names = [name for name, variable in state.variables.items() if variable.may_push and not variable.is_lacking]
         if names:
             yield f"A server starts without your {join_first(names)}; to share, {advise_supplying(state, names)}."
 
 
-def describe_other_profiles(session: Session, resolver: Resolver, names: Collection[str] | None = None) -> list[str]:
-    """Return a line for each deployment that lacks a value, unless one is selected."""
-    if any(map(is_deployed_profile, session.settings.profiles)):
-        return []
-    if not any(map(is_deployed_profile, resolver.project.profiles)):
-        return []
-    from factorywager.cli.project.lacking_profiles import describe_deployments
+def describe_other_profiles(
+    session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome], names: Collection[str] | None = None
+) -> list[str]:
+    """Return a line for each deployment that lacks a value, unless one is selected.
 
+    Args:
+        outcomes: those of the selected profile.
+        names: the variables to look for, if not all.
+    """
+    if any(map(is_deployed_profile, session.settings.profiles)) or _has_store_failed(outcomes):
+        return []
     return describe_deployments(session, resolver, names)
 
 
 def describe_withheld(
     resolver: Resolver, outcomes: Mapping[str, ValueOutcome], app: str | None = None
 ) -> Iterator[str]:
-    """Yield a line if a deployment starts without secrets that development has. The required ones are problems."""
+    """Yield a line if a deployment does without secrets that development has. The required ones are problems."""
     names = [
         name
         for name, outcome in outcomes.items()
         if outcome.is_kept_from_profile and outcome.status in (ValueStatus.MISSING_OPTIONAL, ValueStatus.DEFAULTED)
     ]
-    if names:
+    if names and not _has_store_failed(outcomes):
         place = f" in {app}" if app else ""
-        yield f"The profile {resolver.manifest.profiles[-1]} starts without development's {', '.join(names)}{place}."
+        yield f"The profile {resolver.manifest.profiles[-1]} does without development's {', '.join(names)}{place}."
 
 
 def find_inherited(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
