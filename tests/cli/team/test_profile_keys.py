@@ -58,6 +58,25 @@ def test_server_gets_its_profile_also_with_optional_and_default_values(team):
     server.fw(f"check {PRODUCTION}")
 
 
+def test_only_a_value_that_the_main_file_still_has_stops_a_server(team):
+    team.declare("[secrets.DEV_TOKEN]\nrequired = false")
+    team.alice.fw("set DEV_TOKEN --store team", stdin="made-up")
+    server = Member(team, "server")
+    refused = server.fw(f"run {PRODUCTION} -- true", status=4).err
+    assert "inherits DEV_TOKEN" in refused
+    assert f"fw check {PRODUCTION}" in refused
+
+    team.alice.fw("delete DEV_TOKEN --store team --yes")
+    server.fw(f"run {PRODUCTION} -- true")
+
+
+def test_server_without_its_profile_stops_although_development_needs_nothing(team):
+    team.alice.fw("delete API_KEY --store team --yes")
+    team.declare('required = ["production"]')
+    assert PRODUCTION in Member(team, "server").fw("run -- true", status=4).err
+    team.carol.fw("run -- true")
+
+
 def test_push_with_a_profile_key_skips_an_inherited_value_unless_it_is_named(team):
     team.declare("[secrets.DEV_TOKEN]\nrequired = false")
     team.alice.fw("set DEV_TOKEN --store team", stdin="made-up")
@@ -72,7 +91,8 @@ def test_push_with_a_profile_key_skips_an_inherited_value_unless_it_is_named(tea
 def test_server_without_its_profile_stops_and_changes_nothing(team, line):
     before = read_files(team)
     done = Member(team, "server").fw(line, status=4)
-    assert (done.text, "--profile" in done.err) == ("", True)
+    assert done.text == ""
+    assert "--profile" in done.err
     assert read_files(team) == before
 
 

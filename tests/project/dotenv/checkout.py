@@ -25,6 +25,7 @@ from typing import Any, NamedTuple
 
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret, __version__
+from factorywager.model.settings import Settings
 from factorywager.operations import Operations
 from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
 from factorywager.project.dotenv.request import DeliveryRequest, make_name_filter
@@ -153,7 +154,8 @@ class Checkout:
     def open(self, environment: Mapping[str, str] | None = None, profiles: str = "") -> Resolver:
         """Return a resolver for the current directory. It has only the selected store, so it need not be closed."""
         project = load_project(None, profiles.split(), os.environ, __version__)
-        return Resolver(project, self.operations, environment=environment or {})
+        settings = Settings.current(profile=",".join(profiles.split()))
+        return Resolver(project, self.operations, environment=environment or {}, settings=settings)
 
     def deliver(
         self,

@@ -120,7 +120,7 @@ def test_run_skips_env_production_if_its_profile_requires_a_reason_and_none_is_g
 def test_run_with_a_profile_at_the_root_does_not_export_an_app_s_plaintext_dotenv_value(shop: Checkout) -> None:
     shop.add({".env": "A=a # comment"}, PYTHON, members=["web"], toml=PRODUCTION)
     shop.add({".env": "KEY=typed"}, PYTHON, folder="web", declare={"KEY": ""}, toml=PRODUCTION)
-    assert shop.deliver("app", profiles="production").variables == {"A": "a"}
+    assert shop.deliver("app", profiles="default production").variables == {"A": "a"}
 
 
 @pytest.mark.parametrize(

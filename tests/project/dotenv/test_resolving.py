@@ -202,7 +202,7 @@ def test_get_prefers_a_profile_s_dotenv_value_to_an_inherited_stored_secret(
 ) -> None:
     shop.add(files, declare={"KEY": ""}, toml=PRODUCTION)
     shop.store(entry, "stored")
-    assert _reveal(_resolve(shop, {"KEY": "mine"}, profiles="production")) == expected
+    assert _reveal(_resolve(shop, {"KEY": "mine"}, profiles="default production")) == expected
 
 
 class _UnreachableStore(MemoryStore):

@@ -29,9 +29,9 @@ def _add_workspace(
         (_OWN, "shop shop/production shop.web", "production", "shop/production"),
         (_OWN, "shop shop/production shop.web/production", "production", "shop.web/production"),
         (_OWN, "shop shop/production shop.web/production", "", "shop"),
-        (_OWN, "shop shop.web", "production", "shop.web"),
+        (_OWN, "shop shop.web", "default,production", "shop.web"),
         # The import declares the app's variable without `own`, and in plaintext it never had the root's value.
-        ("[secrets.KEY]", "shop shop/production shop.web", "production", "shop.web"),
+        ("[secrets.KEY]", "shop shop/production shop.web", "default,production", "shop.web"),
         # `fw migrate` in the app stores an entry there, and does not declare it.
         ("", "shop shop.web", "", "shop.web"),
         ("", "shop/production shop.web", "production", "shop/production"),

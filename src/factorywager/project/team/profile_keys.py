@@ -2,30 +2,54 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 
 from factorywager.errors import FactoryWagerError
 from factorywager.model.operation import Verb
+from factorywager.project.manifest.deployed_profiles import is_deployed_profile
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.resolver import Resolver
     from factorywager.project.sources.store_source import StoreSource
     from factorywager.stores.store import Store, Terms
+    from factorywager.stores.team.profiles import ProfileKeyError
     from factorywager.stores.team.store import TeamStore
 
 
 def has_profile_key(resolver: Resolver) -> Flow[bool]:
     """Whether the user's key opens a restricted profile, but not the team's main file."""
+    return (yield from _try_main_file(resolver)) is not None
+
+
+def reject_profile_key(resolver: Resolver) -> Flow[None]:
+    """Stop a server that has forgotten its profile.
+
+    Raises:
+        ProfileKeyError: no deployment's profile is selected, and the key opens only restricted ones.
+    """
+    profiles = resolver.manifest.profiles
+    if any(map(is_deployed_profile, profiles)):
+        return
+    error = yield from _try_main_file(resolver)
+    if error is not None and profiles[-1] not in error.own_profiles:  # a profile such as `ci` may be restricted too
+        raise error
+
+
+def _try_main_file(resolver: Resolver) -> Flow[ProfileKeyError | None]:
+    """Return the error that a profile key gets. It never prompts, and reading the values reports any other error."""
     name = next((name for name, keys in resolver.manifest.sources.items() if keys["kind"] == "team"), None)
     if name is None:
-        return False
+        return None
+    from factorywager.stores.team.profiles import ProfileKeyError
 
-    def ask(store: Store, terms: Terms) -> Flow[bool]:
-        return cast("TeamStore", store).admin.has_profile_key(terms)
+    def check(store: Store, terms: Terms) -> Flow[None]:
+        return cast("TeamStore", store).admin.check_key(terms)
 
-    with suppress(FactoryWagerError):  # reading the values reports it
-        team = cast("StoreSource", resolver.open_sources()[name]).operations
-        return (yield from team.internally("checked which team files the key opens").administer(Verb.STATUS, ask))
-    return False
+    try:
+        team = cast("StoreSource", resolver.open_sources()[name]).operations.unprompted()
+        team.interactive = False
+        yield from team.internally("checked which team files the key opens").administer(Verb.STATUS, check)
+    except FactoryWagerError as error:
+        return error if isinstance(error, ProfileKeyError) else None
+    return None

@@ -277,7 +277,8 @@ def test_run_warns_if_a_plaintext_dotenv_line_may_empty_a_secret_in_an_earlier_l
 
 def test_secret_commented_out_in_a_profile_s_dotenv_file_does_not_get_the_default_value(shop: Checkout) -> None:
     shop.add({**COMMENT, ".env.production": "KEY= # disabled\nA=a # disabled"})
-    delivered = shop.deliver(profiles="production")
+    assert shop.deliver(profiles="production").variables == {}
+    delivered = shop.deliver(profiles="default production")
     assert delivered.variables == {}
     delivered.assert_messages("warning: KEY is commented out in .env.production:3")
 

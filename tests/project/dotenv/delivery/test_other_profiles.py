@@ -90,6 +90,17 @@ def test_staging_gets_no_production_value(shop: Checkout, command: str, staging:
     delivered.assert_messages()
 
 
+@pytest.mark.parametrize(
+    ("command", "profiles", "value"),
+    [("next start", "staging", ""), ("NODE_ENV=test jest", "staging", "own"), ("next start", "", "own")],
+)
+def test_a_deployment_gets_the_secrets_of_env_test_only_for_tests(
+    shop: Checkout, command: str, profiles: str, value: str
+) -> None:
+    shop.add({".env.test": "KEY=own # reference", ".env.staging": "OTHER=other # comment"}, NEXT)
+    assert shop.deliver(command, profiles=profiles).variables[".env.test:KEY"] == value
+
+
 def test_staging_gets_no_production_value_from_code_that_chooses_the_file_by_its_mode(shop: Checkout) -> None:
     files = {".env.production": "KEY=live # comment", ".env.staging": "OTHER=other # comment"}
     shop.add(files | {"app.py": "load_dotenv('.env.production')"}, PYTHON)

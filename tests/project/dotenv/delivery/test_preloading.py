@@ -94,7 +94,7 @@ def test_import_claims_no_check_if_the_preload_cancels_a_line(
 
 
 @pytest.mark.parametrize(
-    ("options", "chosen"), [({}, None), ({"profiles": "staging"}, "KEY URL"), ({"only": ["OTHER"]}, "OTHER")]
+    ("options", "chosen"), [({}, None), ({"profiles": "default staging"}, "KEY URL"), ({"only": ["OTHER"]}, "OTHER")]
 )
 def test_nx_must_keep_the_values_of_a_profile_and_of_only(shop: Checkout, options: dict, chosen: str | None) -> None:
     shop.add(_NX_FILES, "dotenv-expand", toml=_NX)

@@ -323,7 +323,7 @@ def test_a_1password_reference_in_the_selected_profile_gets_an_import_hint(shop:
 
 @pytest.mark.parametrize(
     ("loader", "command", "profiles", "is_warned"),
-    [(NEXT, "next dev", "", True), ("", "pytest", "", False), (NEXT, "next dev", "production", False)],
+    [(NEXT, "next dev", "", True), ("", "pytest", "", False), (NEXT, "next dev", "default production", False)],
 )
 def test_run_warns_if_another_file_sets_an_input_of_a_stored_template(
     shop: Checkout, loader: str, command: str, profiles: str, is_warned: bool
@@ -378,7 +378,7 @@ def test_a_missing_dotenv_file_gets_a_warning_with_how_to_restore_it(
 @pytest.mark.parametrize(
     ("checkout", "message"),
     [
-        ("own", "warning: .env.production not found*settings of .env,*create it"),
+        ("own", "warning: .env.production not found*settings of .env;*create it"),
         ("worktree", "warning: .env.production not found*to copy it"),
         ("ci", "warning: .env.production not found"),
     ],

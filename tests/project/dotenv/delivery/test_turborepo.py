@@ -24,7 +24,7 @@ def test_the_digest_changes_with_a_value_and_with_the_profile(shop: Checkout) ->
     first.assert_messages()
     assert "TURBO_CACHE_DIR" not in first.variables
 
-    production = shop.deliver(_BUILD, profiles="production").variables[_DIGEST]
+    production = shop.deliver(_BUILD, profiles="default production").variables[_DIGEST]
     shop.store("shop/key", "new")
     assert len({first.variables[_DIGEST], production, shop.deliver(_BUILD).variables[_DIGEST]}) == 3
 
