@@ -93,16 +93,17 @@ def test_run_warns_of_a_plaintext_url_only_if_it_has_a_password(command: Command
     assert ("plaintext value of MONGODB_URL" in done.err) == bool(password)
 
 
-def test_list_names_the_secrets_that_a_profile_only_inherits(command: CommandLine) -> None:
+def test_list_shows_that_a_deployment_lacks_developments_secret(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=q8Zr4Lm2Xv9Tb7Kd1Wn5\n")
     (command.directory / ".env.production").write_text("API_TOKEN=Wq7Hn2Xc9Lp4Rt6Yb1Zd\n")
     command.fw("import .env .env.production")
     command.fw("set MAIL_TOKEN", stdin="example-value")
     terminal = at_terminal(command, "list", "--profile", "production")
     assert terminal.end() == 0
-    assert [row.split()[:2] for row in terminal.screen.splitlines()[1:]] == [
-        ["API_TOKEN", "production"],
-        ["MAIL_TOKEN", "default"],
+    assert [row.split()[:3] for row in terminal.screen.splitlines()[:3]] == [
+        ["NAME", "default", "production"],
+        ["API_TOKEN", "set", "set"],
+        ["MAIL_TOKEN", "set", "missing"],
     ]
 
 

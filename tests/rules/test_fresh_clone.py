@@ -61,9 +61,7 @@ def test_a_value_that_only_the_laptop_has_fails_the_check_until_its_hint_is_foll
     else:
         (alice.directory / "mine.json").write_text(f'{{"SESSION_SECRET": "{LIVE_SESSION}"}}')
         alice.shell("echo mine.json >> .gitignore")
-        local = (
-            '[sources.mine]\nkind = "file"\npath = "mine.json"\n[secrets.SESSION_SECRET]\nchain = ["mine", "team"]\n'
-        )
+        local = '[sources.mine]\nkind = "file"\npath = "mine.json"\n[secrets.SESSION_SECRET]\nchain = ["mine"]\n'
         (alice.directory / "factorywager.local.toml").write_text(local)
     server = clone(alice)
     assert alice.fw(f"run {PRODUCTION} {SHOW}", env=env).text.split() == [LIVE_KEY, LIVE_SESSION]
@@ -120,6 +118,7 @@ def test_a_job_a_server_and_a_developers_selection_keep_their_own_variables(alic
 
 
 @pytest.mark.parametrize("keys", ['profile.production.chain = ["store", "env"]', "profile.production.required = false"])
+@pytest.mark.long
 def test_a_secret_that_the_team_need_not_supply_passes(alice, keys):
     declare(alice, keys)
     alice.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
@@ -182,6 +181,7 @@ def test_a_teams_reference_to_the_users_store_fails(alice):
     assert "refers to a secret that is not shared" in alice.fw(CHECK, status=3).text
 
 
+@pytest.mark.long
 def test_a_group_must_hold_in_a_clone(alice):
     edit_manifest(
         alice, "[secrets]\n", '[groups.login]\nat_least_one = ["SESSION_SECRET", "JWT"]\n[secrets]\nJWT = {}\n'
@@ -206,6 +206,7 @@ def test_an_inherited_value_does_not_stand_in_for_an_unshared_one(tmp_path):
     assert "only in your vault" in user.fw(CHECK, status=3).text
 
 
+@pytest.mark.long
 def test_the_check_names_an_optional_secret_that_only_development_has(alice):
     declare(alice, "required = false")
     assert "The profile production does without development's SESSION_SECRET." in alice.fw(CHECK).err

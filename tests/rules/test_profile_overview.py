@@ -63,6 +63,7 @@ def test_the_list_shows_each_secrets_state_in_each_profile_and_no_value(alice):
     assert "missing" not in alice.fw("list").text
 
 
+@pytest.mark.long
 def test_a_narrow_terminal_keeps_the_selected_profile_and_those_that_lack_a_value(alice):
     screen = show_list(alice, width=46)
     assert list(read_cells(screen)["API_KEY"]) == ["NAME", "default", "production", "eu"]
@@ -119,7 +120,14 @@ def test_a_plain_check_names_each_lacking_deployment_and_keeps_its_status(alice)
 
 
 @pytest.mark.parametrize(
-    "line", ["set LLM_KEY", "set LLM_KEY --generate", "set LLM_KEY --store team", "project add LLM_KEY", "import .env"]
+    "line",
+    [
+        "set LLM_KEY",
+        pytest.param("set LLM_KEY --generate", marks=pytest.mark.long),
+        pytest.param("set LLM_KEY --store team", marks=pytest.mark.long),
+        pytest.param("project add LLM_KEY", marks=pytest.mark.long),
+        pytest.param("import .env", marks=pytest.mark.long),
+    ],
 )
 def test_declaring_a_secret_names_the_deployments_that_lack_it(alice, line):
     if line.startswith("import"):
@@ -131,6 +139,7 @@ def test_declaring_a_secret_names_the_deployments_that_lack_it(alice, line):
     ]
 
 
+@pytest.mark.long
 def test_a_changed_secret_and_one_for_a_single_profile_name_no_deployment(alice):
     assert "The profile" not in alice.fw("set SESSION_SECRET", stdin=LIVE_SESSION).err
     assert "The profile" not in alice.fw(f"set PAGER_KEY {PRODUCTION}", stdin=LIVE_SESSION).err

@@ -41,14 +41,15 @@ def test_list_groups_the_secrets_by_app_and_compares_them_with_the_team(alice: C
     share_all_but_web(alice)
     enter(alice, "api").fw("set MAIL_PASSWORD", stdin=NEW)
     _, screen = answer(alice, "list")
-    assert [re.split(r"  +", line.strip()) for line in screen.splitlines()] == [
-        ["APP", "NAME", "TEAM", "NOTE"],
-        ["(all)", "SENTRY_TOKEN", "shared", "also production"],
-        ["apps/api", "DB_PASSWORD", "shared"],
-        ["apps/api", "MAIL_PASSWORD", "changed"],
-        ["apps/web", "WEB_TOKEN", "not shared"],
+    assert [re.split(r"  +", line.strip()) for line in screen.splitlines()[:6]] == [
+        ["APP", "NAME", "default", "production", "TEAM"],
+        ["(all)", "SENTRY_TOKEN", "set", "not shared", "shared"],
+        ["apps/api", "DB_PASSWORD", "set", "missing", "shared"],
+        ["apps/api", "MAIL_PASSWORD", "set", "missing", "changed"],
+        ["apps/web", "WEB_TOKEN", "not shared", "missing", "not shared"],
         ["2 secrets are not shared as they are; run `fw team push`."],
     ]
+    assert "also production" in alice.fw("list").text
 
 
 def test_a_teammate_sees_the_apps_shared_secrets(alice: Colleague) -> None:
