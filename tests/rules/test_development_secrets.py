@@ -93,7 +93,9 @@ def test_a_profile_inherits_in_no_checkout(author, server):
     assert (done.text.split(), done.err) == ([DEV_KEY, DEV_SESSION], "")
 
 
-@pytest.mark.parametrize("line", ["SESSION_SECRET=", "SESSION_SECRET=changeme", "# # SESSION_SECRET=fw://shop/session", ""])
+@pytest.mark.parametrize(
+    "line", ["SESSION_SECRET=", "SESSION_SECRET=changeme", "# # SESSION_SECRET=fw://shop/session", ""]
+)
 def test_what_development_does_without_is_still_required_of_a_deployment(author, line):
     for store in ("vault", "team"):
         author.fw(f"delete SESSION_SECRET --yes --store {store}")
