@@ -106,7 +106,6 @@ def advise_supplying(state: ProfileState, names: Sequence[str], *, pushes_new: b
         pushes_new: whether to name the push of a newly set value too, which `fw set` offers at a terminal.
     """
     from factorywager.project.dotenv.missing_files import advise_committing
-    from factorywager.project.hints import HintBuilder
 
     resolver = state.resolver
     inputs = resolver.list_inputs(names)  # which a composed variable needs
@@ -130,18 +129,25 @@ def advise_supplying(state: ProfileState, names: Sequence[str], *, pushes_new: b
     if pushes_new and resolver.operations.name != "team":
         pushed += entered
 
-    hints = HintBuilder(resolver.settings)
-    commands = [
-        hints.format_command("set", group[0] if len(group) == 1 else "NAME", project=resolver.project, store=store)
-        for group, store in ((entered, None), (direct, "team"))
-        if group
-    ]
-    if pushed:
-        arguments = pushed if len(pushed) <= _MAX_NAMES_IN_COMMAND else ()
-        commands.append(hints.format_command("team push", *arguments, project=resolver.project))
-
+    commands = _format_commands(resolver, entered=entered, direct=direct, pushed=pushed)
     who = f"ask a member of {state.profile} to " if state.is_closed else ""
     clauses = [f"{who}run {' and '.join(f'`{command}`' for command in commands)}"] if commands else []
     if files:
         clauses.append(advise_committing(list(files)))
     return "; ".join(clauses)
+
+
+def _format_commands(resolver: Resolver, *, entered: list[str], direct: list[str], pushed: list[str]) -> list[str]:
+    """Return the commands that set variables in the user's store, set them in the team file, and push them."""
+    from factorywager.project.hints import HintBuilder
+
+    hints = HintBuilder(resolver.settings)
+    commands = []
+    for group, store in ((entered, None), (direct, "team")):
+        if group:
+            name = group[0] if len(group) == 1 else "NAME"
+            commands.append(hints.format_command("set", name, project=resolver.project, store=store))
+    if pushed:
+        arguments = pushed if len(pushed) <= _MAX_NAMES_IN_COMMAND else ()
+        commands.append(hints.format_command("team push", *arguments, project=resolver.project))
+    return commands

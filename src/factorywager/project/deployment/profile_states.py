@@ -232,7 +232,6 @@ def _describe_outcome(outcome: ValueOutcome) -> VariableState:
 
 def _compare(here: ListingResolver, own: ValueOutcome, clone: CloneResolver, shared: ValueOutcome) -> VariableState:
     """Return a variable's state, given its outcomes on this computer and in a clone."""
-    name = own.name
     store = _find_user_store(here, own)
     is_profiles_own = store is not None and _has_own_entry(here, own)
 
@@ -253,9 +252,17 @@ def _compare(here: ListingResolver, own: ValueOutcome, clone: CloneResolver, sha
     # A clone gets a default or generates a value, as the manifest says.
     if shared.status not in (*_MISSING, ValueStatus.RESOLVED):
         return VariableState("not shared", may_push=True)
+    return _describe_unshared(here, own, clone, shared)
+
+
+def _describe_unshared(
+    here: ListingResolver, own: ValueOutcome, clone: CloneResolver, shared: ValueOutcome
+) -> VariableState:
+    """Return the state of a deployment's variable whose value only this computer has."""
+    store = _find_user_store(here, own)
 
     # The import spared a server this secret because it had none. Now it has one.
-    is_spared = name in clone.manifest.document.get("narrowed", ())
+    is_spared = own.name in clone.manifest.document.get("narrowed", ())
     # Without the profile's own value, a clone would start with an inherited one.
     is_replaced = shared.status is ValueStatus.RESOLVED and clone.manifest.requires(shared.declaration)
     is_lacking = shared.status is ValueStatus.MISSING_REQUIRED or is_spared or is_replaced
