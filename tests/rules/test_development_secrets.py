@@ -103,9 +103,33 @@ def test_what_development_does_without_is_still_required_of_a_deployment(author,
     author.fw("run -- true")
     assert "SESSION_SECRET is missing" in author.fw(f"run {PRODUCTION} -- true", status=3).err
 
-    # The profile's own file decides, as in plaintext.
-    (author.directory / ".env.production").write_text("SESSION_SECRET=\n")
-    author.fw(f"run {PRODUCTION} -- true")
+
+@pytest.mark.parametrize(("line", "status"), [("=", 3), ("=changeme", 3), (f"={LIVE_SESSION}", 0)])
+def test_a_sample_in_the_profiles_own_file_is_no_value(author, line, status):
+    (author.directory / ".env.production").write_text(f"SESSION_SECRET{line}\n")
+    author.fw(f"run {PRODUCTION} -- true", status=status)
+
+
+def test_a_deployment_stops_without_a_composed_secret(author):
+    manifest = author.directory / "factorywager.toml"
+    composed = 'SESSION_SECRET = { required = false }\nURL = { compose = "db://${SESSION_SECRET}" }'
+    manifest.write_text(manifest.read_text().replace("SESSION_SECRET = {}", composed))
+    assert author.fw("run -- printenv URL").text.strip() == f"db://{DEV_SESSION}"
+    author.fw(f"run {PRODUCTION} -- true", status=3)
+
+
+def test_a_line_without_a_declaration_gives_a_deployment_no_development_secret(author):
+    manifest = author.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("SESSION_SECRET = {}", ""))
+    assert DEV_SESSION in author.fw("run -- env").text
+    assert DEV_SESSION not in author.fw(f"run {PRODUCTION} -- env").text
+
+
+def test_a_file_of_secrets_is_no_deployment(command):
+    (command.directory / ".env").write_text(f"API_KEY={DEV_KEY}\n")
+    (command.directory / ".env.secrets").write_text(f"SESSION_SECRET={DEV_SESSION}\n")
+    assert "lacks" not in command.fw("import .env .env.secrets").err
+    assert command.fw(f"run --profile secrets {SHOW}").text.split() == [DEV_KEY, DEV_SESSION]
 
 
 def test_a_monorepos_root_without_dotenv_follows_the_rule_of_its_apps(tmp_path):
@@ -148,7 +172,7 @@ def test_a_command_at_the_root_deploys_no_app_without_its_secret(tmp_path):
     for line in (f"run {PRODUCTION} -- true", f"export --secrets --format sh {PRODUCTION}"):
         hint = user.fw(line, status=3).unwrapped
         assert f"cd apps/api && fw set SESSION_SECRET {PRODUCTION}" in hint
-    user.fw(f"run {PRODUCTION} -- sh -c", "cd apps/web && env")
+    assert user.fw(f"run {PRODUCTION} -- sh -c", "cd apps/web && env").err == ""
 
     user.shell(f"cd apps/api && printf {LIVE_SESSION} | fw set SESSION_SECRET {PRODUCTION}")
     assert user.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
@@ -284,6 +308,9 @@ def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path,
     server = clone(alice)
     done = server.fw(f"run {PRODUCTION} -- sh -c", 'echo "$API_KEY ${SESSION_SECRET-unset}"', env={"DEBUG": "0"})
     assert (done.text.split(), done.err) == ([LIVE_KEY, "unset"], "")
+    shutil.copy(server.directory / ".env.example", server.directory / ".env")
+    server.fw(f"run {PRODUCTION} -- true", status=3)
+
     done = alice.fw(f"export --secrets --format json {PRODUCTION}")
     assert json.loads(done.text) == {"API_KEY": LIVE_KEY}
     assert "skipped SESSION_SECRET, for which production has no value" in done.err

@@ -163,6 +163,18 @@ def test_a_project_without_a_team_passes_with_the_users_own_values(tmp_path):
     assert user.fw(CHECK, status=3).text.startswith("SESSION_SECRET is missing: it is only in your vault")
 
 
+def test_a_profile_that_only_fw_push_deploys_needs_nothing_from_the_team(alice):
+    alice.fw(f"delete API_KEY --store team --yes {PRODUCTION}")
+    for name in ("API_KEY", "SESSION_SECRET"):
+        alice.fw(f"set {name} {PRODUCTION}", stdin=LIVE_SESSION + name)
+    alice.fw(CHECK, status=3)
+    assert "production" not in clone(alice).fw("check").err  # a teammate cannot know
+
+    alice.fw(f"push command {PRODUCTION} --yes -- sh -c", "cat > ~/{name}")
+    alice.fw(CHECK)
+    assert "production" not in alice.fw("check").err
+
+
 def test_the_teams_value_must_be_valid_even_if_the_users_is(alice):
     share_session(alice, value="short-7Qx2")
     alice.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)

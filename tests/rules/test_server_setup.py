@@ -79,12 +79,24 @@ def test_a_servers_plaintext_is_named_but_never_offered_as_developments(old_serv
     assert LIVE_KEY in (old_server.directory / ".env").read_text()
 
 
+def test_run_does_not_advise_importing_a_servers_plaintext(old_server):
+    old_server.fw(f"delete SESSION_SECRET --store team --yes {PRODUCTION}")
+    done = old_server.fw(f"run {PRODUCTION} {SHOW}")
+    assert done.text.split() == [LIVE_KEY, OLD_SESSION]
+    assert f"`fw set NAME {PRODUCTION}`" in done.unwrapped
+
+
+def test_setup_does_not_offer_productions_values_for_a_developers_lines(old_server):
+    assert start(old_server, "--profile default,production setup").end() == 0
+    assert OLD_SESSION in (old_server.directory / ".env").read_text()
+
+
 @pytest.mark.parametrize(("answer", "is_kept"), [("y", False), ("n", True)])
 def test_setup_offers_to_remove_a_servers_plaintext(old_server, answer, is_kept):
     terminal = start(old_server, f"{PRODUCTION} setup")
     terminal.expect("Remove the plaintext")
     terminal.type("y\n")
-    terminal.expect("Discard it for the team's (production)?")
+    terminal.expect("Discard it for the team's (production)? [y/N]")  # as `mine`, a developer's would be deployed
     terminal.type(f"{answer}\n")
     assert terminal.end() == 0
 

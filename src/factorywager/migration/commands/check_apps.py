@@ -60,8 +60,7 @@ def check_apps(session: Session, warnings: list[str], *, offline: bool, has_fail
             try:
                 with closing(root.open_directory(folder, profile=None)) as app:
                     # The root's files include those of every app, so they are read only once.
-                    for layout, above in zip(app.dotenv.layouts, root.dotenv.layouts, strict=False):
-                        layout.reuse_files(above)
+                    app.dotenv.reuse_files(root.dotenv)
                     _check_app(session, app, warnings, result, offline=offline)
             except FactoryWagerError as error:
                 result.errors.insert(0, error)

@@ -111,8 +111,7 @@ class CloneResolver(PreviewResolver):
 
     def _hide_untracked_files(self, resolver: Resolver) -> Flow[None]:
         layouts = self.dotenv.layouts
-        for layout, original in zip(layouts, resolver.dotenv.layouts, strict=False):
-            layout.reuse_files(original)
+        self.dotenv.reuse_files(resolver.dotenv)
         paths = [path for layout in layouts for file in layout.files for path in (file.path, file.real_path)]
         paths += filter(None, map(self.project.locate_source_file, self.manifest.sources))
         yield from self.files.ask_git(filter(os.path.lexists, paths))

@@ -1,14 +1,14 @@
 """Whether a profile has each of its variables where it runs. `fw check`, `fw list` and `fw set` ask here.
 
 A fresh clone with the profile's key decides. This computer does where nothing is known of a clone: without a team, for
-a variable whose committed chain does not read the team file, and where a command or an unreadable source may have the
-value.
+a profile that only `fw push` deploys, for a variable whose committed chain does not read the team file, and where a
+command or an unreadable source may have the value.
 """
 
 from __future__ import annotations
 
 import warnings
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
 from factorywager.errors import AccessError, DeadlineError, FactoryWagerError, NotFoundError
@@ -92,6 +92,7 @@ class ProfileState(NamedTuple):
         is_shared: whether a team is meant to supply any of the variables.
         is_closed: whether it is a restricted profile of which the user is no member.
         unpushable: the shared variables that `fw team push` rejects, because of their chain on this computer.
+        is_unknown: whether neither the team nor this user has any of its values, as when a teammate deploys it.
     """
 
     resolver: Resolver
@@ -99,6 +100,7 @@ class ProfileState(NamedTuple):
     is_shared: bool
     is_closed: bool
     unpushable: Collection[str]
+    is_unknown: bool
 
     @property
     def profile(self) -> str:
@@ -147,8 +149,7 @@ class ProfileSurvey:
                 resolver = self._opened.enter_context(
                     closing(folder.open_profiles(folder.project.directory, [profile]))
                 )
-                for layout, original in zip(resolver.dotenv.layouts, folder.dotenv.layouts, strict=False):
-                    layout.reuse_files(original)
+                resolver.dotenv.reuse_files(folder.dotenv)
                 states.append((yield from self._find_state(resolver, select(resolver), ListingCloneResolver)))
             except FactoryWagerError:  # a command that selects the profile reports it
                 continue
@@ -157,13 +158,15 @@ class ProfileSurvey:
     def _find_state(self, resolver: Resolver, names: Collection[str], kind: type[CloneResolver]) -> Flow[ProfileState]:
         with warnings.catch_warnings(action="ignore"):  # they would be about a start that does not happen
             clone = yield from kind.open_clone(resolver, self._files)
+            is_outside_team = clone is not None and _is_outside_team(clone)
+            if is_outside_team and (yield from _is_pushed_to_host(resolver)):
+                clone = None
             wanted = set(names)
             shared_names = [] if clone is None else [name for name in clone.list_shared_variables() if name in wanted]
             shared = {} if clone is None else (yield from self._predict(clone, shared_names))
 
             here = ListingResolver.derive(resolver, resolver.project, resolver.operations)
-            for layout, original in zip(here.dotenv.layouts, resolver.dotenv.layouts, strict=True):
-                layout.reuse_files(original)
+            here.dotenv.reuse_files(resolver.dotenv)
             settled = {name for name in shared if clone and _has_own_entry(clone, shared[name])}
             own = yield from self._predict(here, [name for name in names if name not in settled])
             is_closed = clone is not None and (yield from _is_outsider(clone))
@@ -177,7 +180,8 @@ class ProfileSurvey:
             else:
                 variables[name] = _compare(here, own[name], clone, shared[name])
         unpushable = [name for name in shared if not _reads_both(resolver.manifest, name)]
-        return ProfileState(resolver, variables, bool(shared), is_closed, unpushable)
+        is_unknown = is_outside_team and not (yield from _has_own_entries(resolver))
+        return ProfileState(resolver, variables, bool(shared), is_closed, unpushable, is_unknown)
 
     def _predict(self, resolver: ListingResolver | CloneResolver, names: list[str]) -> Flow[dict[str, ValueOutcome]]:
         """Return outcomes whose values are wiped."""
@@ -188,6 +192,28 @@ class ProfileSurvey:
         outcomes = yield from resolver.predict_run(names)
         wipe_outcomes(outcomes)
         return outcomes
+
+
+def _is_outside_team(clone: CloneResolver) -> bool:
+    """Whether a deployment's profile has neither a file nor an entry among the team's."""
+    profile = clone.manifest.profiles[-1]
+    return is_deployed_profile(profile) and not clone.team.has_profile(profile)
+
+
+def _is_pushed_to_host(resolver: Resolver) -> Flow[bool]:
+    """Whether `fw push` has sent the profile from this computer. No clone then needs its values."""
+    from .pushed_copies import locate_records
+
+    with suppress(FactoryWagerError):  # `fw status` reports a damaged record
+        records = yield from locate_records(resolver)
+        return any(record.target.profiles[-1] == resolver.manifest.profiles[-1] for record in records.read())
+    return False
+
+
+def _has_own_entries(resolver: Resolver) -> Flow[bool]:
+    with suppress(FactoryWagerError):  # a command that selects the profile reports it
+        return bool((yield from resolver.operations.list(resolver.manifest.services[0])))
+    return False
 
 
 def _is_outsider(clone: CloneResolver) -> Flow[bool]:

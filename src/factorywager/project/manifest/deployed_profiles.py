@@ -6,9 +6,11 @@ from typing import Final
 
 from .compiled import DEFAULT_PROFILE
 
+# These name the part of a configuration that stays out of git, as in .env.secrets, and no environment.
+SECRET_PARTS: Final = ("secret", "secrets", "private", "credentials")
 # Every other name may be a deployment's, such as `eu` or a customer's.
 _LOCAL_PROFILES: Final = frozenset(
-    {DEFAULT_PROFILE, "dev", "develop", "development", "local", "test", "tests", "testing", "e2e", "ci"}
+    {DEFAULT_PROFILE, "dev", "develop", "development", "local", "test", "tests", "testing", "e2e", "ci", *SECRET_PARTS}
 )
 
 

@@ -65,6 +65,10 @@ class TeamFileIndex:
         """Return the name of the file that has a service's entries."""
         return os.path.basename(self._paths.get(find_profile(service), self._paths[MAIN]))
 
+    def has_profile(self, profile: str) -> bool:
+        """Whether a profile is restricted, or has an entry."""
+        return profile in self._files or any(find_profile(ref.service) == profile for ref in self.list_entries())
+
     def can_profile_read(self, profile: str, service: str) -> bool:
         """Whether the key of a profile's server opens the file that has a service's entries."""
         other = find_profile(service)

@@ -123,6 +123,10 @@ def _can_keep(resolver: Resolver, app_line: AppLine) -> bool:
     if value is None:  # it is not certain what the app's loader reads
         return False
 
+    # A line of .env may be a developer's, and must not become a deployment's value.
+    if file.mode is None and resolver.manifest.has_selected_profile:
+        return False
+
     # All worktrees share the store, so the main one would get this value too.
     if find_in_main_worktree(file.path):
         return False

@@ -168,7 +168,7 @@ class FolderDelivery:
 
         if file.mode is None or file.mode in resolver.manifest.profiles:
             file_values = yield from self._read_own_references(resolver, layout, file, references, known_values)
-        elif is_for_deployment(file) or self._is_kept_from_deployment(resolver, layout, file):
+        elif is_for_deployment(file) or self._is_unused_by_deployment(resolver, layout, file):
             file_values = yield from self._read_other_profile(resolver, layout, file, references, known_values, plain)
         else:
             plain.update((yield from self._read_mode_comments(resolver, layout, file)))
@@ -178,7 +178,7 @@ class FolderDelivery:
             if not self._is_chosen_by_outer_run(line):
                 self.references.set_variable(layout, file, line, file_values.get(line.name), plain)
 
-    def _is_kept_from_deployment(self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile) -> bool:
+    def _is_unused_by_deployment(self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile) -> bool:
         """Whether a deployment goes without a file such as ``.env.development``, which nothing shows it to load."""
         if not resolver.manifest.has_selected_profile:
             return False

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from factorywager.project.resolver import Resolver
 
     from .arrivals import Arrivals, Undelivered
+    from .line_reader import OnMissing
 
 
 class MemberDelivery:
@@ -100,14 +101,16 @@ class MemberDelivery:
         self._folders.references.loaders_to_preload.add(LOADERS["dotenv"])
         self.preloaded_apps = len(arrivals.preloaded)
 
-    def _is_deployed(self, member: Resolver) -> bool:
-        """Whether the command may deploy this app. A developer may work on one app, and lack the others' secrets."""
+    def _choose_on_missing(self, member: Resolver) -> OnMissing:
+        """A developer may work on one app and lack the others' secrets, but no app is deployed without its own."""
         if self._request.is_hook or not member.manifest.has_selected_profile:
-            return False
+            return "warn"
         from factorywager.project.profile_inheritance import is_deploying
 
-        router = self._folders.router
-        return is_deploying(member) and router.may_start_app(member.project.directory, member.project.root)
+        if not is_deploying(member):
+            return "warn"
+        may_start = self._folders.router.may_start_app(member.project.directory, member.project.root)
+        return "raise" if may_start else "ignore"
 
     def _read_unimported_member(self, member: Resolver) -> Flow[dict[str, str]]:
         """Return the values of a member without dotenv files. In development, its problems stop no other app."""
@@ -121,11 +124,11 @@ class MemberDelivery:
         self._folders.reader.declared.update(names)
         self._resolver.dotenv.watched += member.project.existing_paths
 
-        is_deployed = self._is_deployed(member)
+        on_missing = self._choose_on_missing(member)
         try:
-            values = yield from self._folders.reader.resolve_values(member, names, is_deployed=is_deployed)
+            values = yield from self._folders.reader.resolve_values(member, names, on_missing=on_missing)
         except FactoryWagerError as error:
-            if is_deployed:
+            if on_missing == "raise":
                 raise
             request.warn(f"{format_path(member.project.directory)}: {join_hint(error)}")
             return {}
@@ -150,7 +153,8 @@ class MemberDelivery:
             if member.manifest.has_selected_profile or not _is_overridden_by_line(member, name):
                 names.append(name)
 
-        values = yield from self._folders.reader.resolve_values(member, names, is_deployed=self._is_deployed(member))
+        on_missing = self._choose_on_missing(member)
+        values = yield from self._folders.reader.resolve_values(member, names, on_missing=on_missing)
         self._folders.reader.secrets.extend(values.items())
         self.stored_names += values
         return values

@@ -14,6 +14,7 @@ from factorywager.model.ref import variable_to_entry_name
 from factorywager.project.dotenv.grouping import state_fact
 from factorywager.project.dotenv.settings import is_restricted
 from factorywager.project.dotenv.values import list_built_lines
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 from .line_reader import read_first
 
@@ -40,13 +41,21 @@ def read_undeclared(
         reported: the variables that have a warning already. It adds those that it warns of.
     """
     declared_entries = set(resolver.list_entries(resolver.manifest.declarations))
+    manifest = resolver.manifest
+    services = manifest.services
+    if manifest.has_selected_profile:
+        from factorywager.project.profile_inheritance import excludes_development
+
+        if excludes_development(resolver):
+            services = [service for service in services if manifest.find_profile(service) != DEFAULT_PROFILE]
+
     values = {}
     for line in lines:
         name = line.name
         # A line may reach only this project's entries, like a manifest without `fw allow`. It may not reach the entry
         # of a declared variable, because that declaration may withhold the value.
         entries = []
-        for service in resolver.manifest.services:
+        for service in services:
             entries += [Ref(service, variable_to_entry_name(name)), Ref(service, name)]
         entries = [entry for entry in entries if entry not in declared_entries]
 
