@@ -110,6 +110,14 @@ def test_a_sample_in_the_profiles_own_file_is_no_value(author, line, status):
     author.fw(f"run {PRODUCTION} -- true", status=status)
 
 
+def test_a_value_that_a_developer_typed_into_dotenv_is_not_a_deployments(author):
+    with (author.directory / ".env").open("a") as file:
+        file.write("SESSION_SECRET=typed-4Rt9Kp7Zx2Qw\n")
+    assert author.fw(f"run {SHOW}").text.split() == [DEV_KEY, "typed-4Rt9Kp7Zx2Qw"]
+    author.fw(f"run {PRODUCTION} {SHOW}", status=3)
+    assert author.fw(f"run --profile default,production {SHOW}").text.split() == [LIVE_KEY, "typed-4Rt9Kp7Zx2Qw"]
+
+
 def test_a_deployment_stops_without_a_composed_secret(author):
     manifest = author.directory / "factorywager.toml"
     composed = 'SESSION_SECRET = { required = false }\nURL = { compose = "db://${SESSION_SECRET}" }'
