@@ -53,6 +53,22 @@ def test_setup_changes_nothing_on_a_server_that_forgets_its_profile(author):
     assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
 
 
+def test_a_server_that_forgets_its_profile_does_not_run_on_its_plaintext(author):
+    author.fw("team restrict production")
+    server = clone(author, PRODUCTION)
+    (server.directory / ".env").write_text(f"API_KEY={LIVE_KEY}\nSESSION_SECRET={OLD_SESSION}\n")
+    for line in ("run -- true", "check", "import .env"):
+        report = server.fw(line, status=4).err
+        assert PRODUCTION in report
+        assert "fw import" not in report
+
+
+def test_a_deployments_job_is_told_how_the_team_shares_a_missing_value(tmp_path):
+    job = clone(share_project(tmp_path))
+    report = job.fw(f"setup {PRODUCTION}", status=3, env={"CI": "true"}).unwrapped
+    assert f"`fw team push SESSION_SECRET {PRODUCTION}`" in report.partition("hint:")[2]
+
+
 def test_setup_with_a_profile_leaves_developments_file_alone(author):
     dotenv = author.directory / ".env"
     before = dotenv.read_text().partition("# SESSION_SECRET")[0] + "SESSION_SECRET=changeme\n"
@@ -99,6 +115,7 @@ def test_setup_offers_to_remove_a_servers_plaintext(old_server, answer, is_kept)
     terminal.expect("Discard it for the team's (production)? [y/N]")  # as `mine`, a developer's would be deployed
     terminal.type(f"{answer}\n")
     assert terminal.end() == 0
+    assert "another value" not in terminal.screen
 
     text = (old_server.directory / ".env").read_text()
     assert LIVE_KEY not in text
