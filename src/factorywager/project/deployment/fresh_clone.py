@@ -173,8 +173,8 @@ def _load_shared_project(resolver: Resolver, files: SharedFiles) -> Flow[Project
     from factorywager.project.manifest_search import ManifestSearch
 
     *weaker, profile = project.manifest.profiles
-    found = ManifestSearch(project.directory, os.environ).find_all(project.manifest.profiles)
-    layers = [layer for layer in found.layers if layer.role != "local" or layer.directory not in folders]
+    manifests = ManifestSearch(project.directory, os.environ).find_all(project.manifest.profiles)
+    layers = [layer for layer in manifests.layers if layer.role != "local" or layer.directory not in folders]
     selected = [*(name for name in weaker if name in resolver.settings.profiles), profile]
     manifest, _ = compile_files(layers, selected, parse_version(__version__))
     if manifest is None or profile not in collect_profiles(layers):
