@@ -224,7 +224,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     ),
     "team init": (["bob"], _exactly(("init", None, ()))),
     "team key": ([], _exactly(("init", None, ()))),
-    "team add": (["carol", _ANOTHER], _exactly(("rekey", None, ()), ("status", None, ()))),
+    "team add": (["carol", _ANOTHER], _exactly(("status", None, ()), ("rekey", None, ()), ("status", None, ()))),
     "team remove": (["bob"], _exactly(("rekey", None, ()), ("status", None, ()))),
     "team list": ([], _exactly(("status", None, ()))),
     "team push": (["MINE"], _copied("mine")),

@@ -329,6 +329,18 @@ def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path,
     assert alice.fw(f"run {PRODUCTION} -- sh -c", 'echo "${SESSION_SECRET-unset}"').text == "unset\n"
 
 
+def test_staging_stops_without_a_secret_that_its_build_took_from_productions_file(tmp_path):
+    user = User(tmp_path / "alice")
+    live = f"API_KEY={LIVE_KEY}\nSESSION_SECRET={LIVE_SESSION}\n"
+    files = {"package.json": '{"dependencies": {"next": "16"}}', ".env.staging": f"API_KEY={LIVE_KEY}2\n"}
+    write_project(user, user.home / "shop", {**FILES, **files, ".env.production": live})
+    user.fw("import .env .env.production .env.staging")
+    (user.directory / ".env").unlink()
+    assert "SESSION_SECRET is missing" in user.fw("run --profile staging -- true", status=3).err
+    (user.directory / ".env.production").unlink()
+    user.fw("run --profile staging -- true")
+
+
 def test_a_list_that_spares_production_changes_nothing_for_other_profiles(command):
     (command.directory / ".env").write_text(FILES[".env"])
     (command.directory / ".env.production").write_text(f"API_KEY={LIVE_KEY}\n")

@@ -168,7 +168,6 @@ def test_a_profile_that_only_fw_push_deploys_needs_nothing_from_the_team(alice):
     for name in ("API_KEY", "SESSION_SECRET"):
         alice.fw(f"set {name} {PRODUCTION}", stdin=LIVE_SESSION + name)
     alice.fw(CHECK, status=3)
-    assert "production" not in clone(alice).fw("check").err  # a teammate cannot know
 
     alice.fw(f"push command {PRODUCTION} --yes -- sh -c", "cat > ~/{name}")
     alice.fw(CHECK)

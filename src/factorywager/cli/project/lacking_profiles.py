@@ -82,7 +82,7 @@ def describe_lacking(session: Session, states: Iterable[ProfileState]) -> list[s
     """Return a line for each deployment among these profiles that lacks a value."""
     lines = []
     for state in states:
-        if state.is_unknown or not (is_deployed_profile(state.profile) and state.lacking):
+        if not (is_deployed_profile(state.profile) and state.lacking):
             continue
         directory = state.resolver.project.directory
         app = "" if directory == current.project(session).directory else f" in {format_path(directory)}"

@@ -92,7 +92,6 @@ class ProfileState(NamedTuple):
         is_shared: whether a team is meant to supply any of the variables.
         is_closed: whether it is a restricted profile of which the user is no member.
         unpushable: the shared variables that `fw team push` rejects, because of their chain on this computer.
-        is_unknown: whether neither the team nor this user has any of its values, as when a teammate deploys it.
     """
 
     resolver: Resolver
@@ -100,7 +99,6 @@ class ProfileState(NamedTuple):
     is_shared: bool
     is_closed: bool
     unpushable: Collection[str]
-    is_unknown: bool
 
     @property
     def profile(self) -> str:
@@ -158,8 +156,7 @@ class ProfileSurvey:
     def _find_state(self, resolver: Resolver, names: Collection[str], kind: type[CloneResolver]) -> Flow[ProfileState]:
         with warnings.catch_warnings(action="ignore"):  # they would be about a start that does not happen
             clone = yield from kind.open_clone(resolver, self._files)
-            is_outside_team = clone is not None and _is_outside_team(clone)
-            if is_outside_team and (yield from _is_pushed_to_host(resolver)):
+            if clone is not None and (yield from _is_only_pushed(resolver, clone)):
                 clone = None
             wanted = set(names)
             shared_names = [] if clone is None else [name for name in clone.list_shared_variables() if name in wanted]
@@ -171,17 +168,14 @@ class ProfileSurvey:
             own = yield from self._predict(here, [name for name in names if name not in settled])
             is_closed = clone is not None and (yield from _is_outsider(clone))
 
-        variables = {}
-        for name in names:
-            if name in settled:
-                variables[name] = VariableState("set")
-            elif clone is None or name not in shared or _is_doubtful(shared[name]):
+        variables = dict.fromkeys(names, VariableState("set"))
+        for name in own.keys() & wanted:
+            if clone is None or name not in shared or _is_doubtful(shared[name]):
                 variables[name] = _describe_outcome(own[name])
             else:
                 variables[name] = _compare(here, own[name], clone, shared[name])
         unpushable = [name for name in shared if not _reads_both(resolver.manifest, name)]
-        is_unknown = is_outside_team and not (yield from _has_own_entries(resolver))
-        return ProfileState(resolver, variables, bool(shared), is_closed, unpushable, is_unknown)
+        return ProfileState(resolver, variables, bool(shared), is_closed, unpushable)
 
     def _predict(self, resolver: ListingResolver | CloneResolver, names: list[str]) -> Flow[dict[str, ValueOutcome]]:
         """Return outcomes whose values are wiped."""
@@ -194,25 +188,16 @@ class ProfileSurvey:
         return outcomes
 
 
-def _is_outside_team(clone: CloneResolver) -> bool:
-    """Whether a deployment's profile has neither a file nor an entry among the team's."""
-    profile = clone.manifest.profiles[-1]
-    return is_deployed_profile(profile) and not clone.team.has_profile(profile)
-
-
-def _is_pushed_to_host(resolver: Resolver) -> Flow[bool]:
-    """Whether `fw push` has sent the profile from this computer. No clone then needs its values."""
+def _is_only_pushed(resolver: Resolver, clone: CloneResolver) -> Flow[bool]:
+    """Whether `fw push` deploys a profile from this computer, and the team has none of it. No clone then runs it."""
+    profile = resolver.manifest.profiles[-1]
+    if not is_deployed_profile(profile) or clone.team.has_profile(profile):
+        return False
     from .pushed_copies import locate_records
 
     with suppress(FactoryWagerError):  # `fw status` reports a damaged record
         records = yield from locate_records(resolver)
-        return any(record.target.profiles[-1] == resolver.manifest.profiles[-1] for record in records.read())
-    return False
-
-
-def _has_own_entries(resolver: Resolver) -> Flow[bool]:
-    with suppress(FactoryWagerError):  # a command that selects the profile reports it
-        return bool((yield from resolver.operations.list(resolver.manifest.services[0])))
+        return any(record.target.profiles[-1] == profile for record in records.read())
     return False
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from factorywager.model import __version__
 from factorywager.model.home import user_home
 from factorywager.model.paths import identify_path
-from factorywager.model.settings import is_behind_broker
+from factorywager.model.settings import Settings, is_behind_broker
 from factorywager.project.folder_services import (
     MIGRATED,
     SET_UP,
@@ -17,7 +17,6 @@ from factorywager.project.folder_services import (
     plan_service_record,
 )
 from factorywager.project.location import MANIFEST_NAME, is_within, may_have_project
-from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.ownership.guard import ServiceGuard, find_ownership
 from factorywager.project.project import Project, load_project
 from factorywager.system.repositories import find_worktree_root, list_search_path
@@ -44,8 +43,11 @@ def plan_project_records(project: Project) -> list[ManifestChange]:
 
 def advise_setup(project: Project) -> str:
     """Say how a checkout gets on record. Without its profile, a server would get the example's settings."""
-    profiles = [profile for profile in project.manifest.profiles if profile != DEFAULT_PROFILE]
-    return f"run `fw setup --profile {','.join(profiles)}`" if profiles else "run `fw setup`"
+    if not project.manifest.has_selected_profile:
+        return "run `fw setup`"
+    from factorywager.project.hints import HintBuilder
+
+    return f"run `{HintBuilder(Settings.current()).format_command('setup', project=project)}`"
 
 
 def is_in_own_checkout(directory: str) -> bool:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.model import Ref, Secret
     from factorywager.operations import Operations
-    from factorywager.stores.store import Terms
+    from factorywager.stores.store import Store, Terms
     from factorywager.stores.team.advice import CheckoutAdvice
     from factorywager.stores.team.checkout import Purpose, Readers, TeamCheckout
     from factorywager.stores.team.rollback import BranchVersion, MainBranches
@@ -89,5 +89,9 @@ def _ask_checkout(team: Operations, ask: Callable[[TeamCheckout, Terms], Flow[T]
 
 
 def _ask_main_branches(team: Operations, ask: Callable[[MainBranches, Terms], Flow[T]]) -> Flow[T]:
-    operations = team.internally("compared with the main branch")
-    return operations.administer(Verb.STATUS, lambda store, terms: ask(cast("TeamStore", store).main_branches, terms))
+    from factorywager.stores.team.rollback import MainBranches
+
+    def ask_store(store: Store, terms: Terms) -> Flow[T]:
+        return ask(cast("TeamStore", store).open_main_branches(MainBranches), terms)
+
+    return team.internally("compared with the main branch").administer(Verb.STATUS, ask_store)
