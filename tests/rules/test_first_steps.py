@@ -117,7 +117,7 @@ def test_import_counts_a_script_that_exports_the_file_as_its_loader(ada):
     assert "Found nothing that loads" not in ada.fw("import").err
 
 
-def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
+def test_run_stops_if_a_teammate_has_neither_the_file_nor_the_secrets_of_a_profile(ada, tmp_path):
     write(ada, {**FILES, ".env.production": f"API_TOKEN={OTHER}\nPORT=80\n"})
     bob = User(tmp_path / "bob")
     key = bob.fw("team key").text.strip()
@@ -126,9 +126,9 @@ def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
     bob.directory = ada.directory
     bob.shell("mv .env.production ..")
     start = f"run --profile production {PRINT} PORT"
-    done = bob.fw(start)
-    assert done.text.split() == [TOKEN, "3000"]
-    assert "gets the settings of .env, and may inherit its secrets; get it from" in done.err
+    done = bob.fw(start, status=3)
+    assert done.text == ""
+    assert "API_TOKEN" in done.err
     bob.shell("mv ../.env.production .")
     answer(bob, list_commands(bob.fw(start, status=3).err)[0], "Value for API_TOKEN", OTHER)
     assert bob.fw(start).text.split() == [OTHER, "80"]

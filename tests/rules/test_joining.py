@@ -366,7 +366,8 @@ def test_setup_with_production_profile_does_not_adopt_values_from_the_developmen
     manifest = team.folder / "factorywager.toml"
     manifest.write_text(f'{manifest.read_text()}\n[profiles]\nproduction = {{ inherits = ["default"] }}\n')
     team.bob.fw("set OWN_TOKEN --store team --profile production", stdin=SECOND["OWN_TOKEN"])
-    team.set_up("script")  # or the clone would count as a server's
+    team.bob.fw("set SAMPLE_TOKEN --store team --profile production", stdin=SECOND["OWN_TOKEN"])
+    team.set_up("script")
     team.write({".env": format_lines(["OWN_TOKEN", "SAMPLE_TOKEN"])})
     assert "another value" not in team.set_up("mine", "--profile production").err
     assert team.start()[0].items() >= {("OWN_TOKEN", OWN), ("SAMPLE_TOKEN", SAMPLE)}

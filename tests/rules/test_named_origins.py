@@ -51,11 +51,12 @@ def test_a_file_for_a_profile_gets_no_development_secret_unless_default_is_named
     ada.fw(f"export {PRODUCTION} --format json")  # the settings need no secret
 
 
-def test_a_shell_and_forwarding_warn_of_inherited_values(ada):
+def test_a_shell_and_forwarding_get_no_development_secret_and_a_shell_warns_of_its_settings(ada):
+    for line in (f"export --secrets {PRODUCTION}", f"project forward {PRODUCTION} ../socket true"):
+        assert f"`fw set API_KEY {PRODUCTION}`" in ada.fw(line, status=3).err
+    ada.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
     messages = ada.fw(f"export --secrets {PRODUCTION}").err
     assert "warning: production gets DB_HOST from .env; set each one in .env.production\n" in messages
-    assert "warning: production has no value of its own for API_KEY, so" in messages
-    assert "of its own for API_KEY, so" in ada.fw(f"project forward {PRODUCTION} ../socket true").err
 
 
 def test_an_export_for_a_profile_leaves_out_the_settings_of_an_untracked_dotenv_file(ada):
@@ -161,7 +162,7 @@ def test_run_on_a_server_suggests_fw_set_for_a_missing_secret(ada):
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "API_KEY=\nDEBUG=true"})
     line = f"run {PRODUCTION} -- printenv API_KEY DEBUG"
-    assert f"hint: run `fw set NAME {PRODUCTION}`" in ada.fw(line, status=3).err
+    assert f"`fw set API_KEY {PRODUCTION}`" in ada.fw(line, status=3).err
     ada.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
     assert ada.fw(line, status=1).text.split() == [LIVE]  # printenv finds no DEBUG
 
@@ -196,7 +197,7 @@ def test_export_warns_if_a_loader_would_keep_the_escaping_backslash(tmp_path):
     assert "warning: django-environ will read each $ in SECRET_KEY as \\$;" in ada.fw(line).err
 
 
-def test_export_at_a_monorepo_root_warns_of_secrets_that_an_apps_profile_inherits(tmp_path):
+def test_export_at_a_monorepo_root_stops_at_a_secret_that_an_apps_profile_lacks(tmp_path):
     ada = Colleague(tmp_path, "ada")
     ada.git("init -q")
     files = {
@@ -209,4 +210,4 @@ def test_export_at_a_monorepo_root_warns_of_secrets_that_an_apps_profile_inherit
     }
     write_files(ada, files)
     ada.fw("import --yes .env.production web/.env web/.env.production")
-    assert "no value of its own for API_KEY, so" in ada.fw(f"export --secrets {PRODUCTION}").err
+    assert "API_KEY" in ada.fw(f"export --secrets {PRODUCTION}", status=3).err

@@ -61,7 +61,7 @@ def test_a_server_is_told_to_commit_the_profiles_ignored_files(tmp_path):
     server = deploy(author, "DB_PASSWORD", "POSTGRES_PASSWORD")
     advice = "git add -f .env.prod.db .env.production"
     assert advice in server.fw(f"run {PRODUCTION} -- true", status=3).unwrapped
-    assert advice in server.fw(f"setup {PRODUCTION}", status=8).unwrapped
+    assert advice in server.fw(f"setup {PRODUCTION}", status=3).unwrapped
     assert not (server.directory / ".env.prod.db").exists()
 
     author.shell(advice)

@@ -77,7 +77,7 @@ def test_list_earlier_variables_returns_only_this_project_s_variables_in_the_sel
 def test_second_export_removes_the_other_profiles_secret(command: CommandLine) -> None:
     files = {".env": f"API_TOKEN={SECRET}\nPORT=80\n", ".env.production": f"LIVE_TOKEN={OTHER}\n"}
     import_files(command, files, *files)
-    first = command.fw("export --secrets --profile production", env={"PORT": "1"}).text
+    first = command.fw("export --secrets --profile default,production", env={"PORT": "1"}).text
     exported = dict(re.findall(r"export (\w+)='?([^'\n]*)", first))
     assert "PORT" not in exported
     assert exported["LIVE_TOKEN"] == OTHER

@@ -22,8 +22,15 @@ def make_vite_project(**scripts: str) -> dict[str, str]:
 def test_import_suggests_fw_run_with_profile_option_if_no_script_loads_the_imported_file(command: CommandLine) -> None:
     import_files(command, make_vite_project(submit="uploader"))
     output = import_files(command, {".env.submit": f"STORE_SECRET={OTHER}\n"}, ".env.submit")
+    assert "Start your app: fw run --profile default,submit -- npm run dev" in output
+    assert run_env(command, "--profile", "default,submit").items() >= {("STORE_SECRET", OTHER), ("API_TOKEN", SECRET)}
+
+
+def test_import_suggests_a_profile_alone_if_it_has_every_secret(command: CommandLine) -> None:
+    import_files(command, make_vite_project(submit="uploader"))
+    output = import_files(command, {".env.submit": f"API_TOKEN={OTHER}\n"}, ".env.submit")
     assert "Start your app: fw run --profile submit -- npm run dev" in output
-    assert run_env(command, "--profile", "submit")["STORE_SECRET"] == OTHER
+    assert run_env(command, "--profile", "submit")["API_TOKEN"] == OTHER
 
 
 @pytest.mark.parametrize(

@@ -94,7 +94,7 @@ def test_run_and_check_warn_of_a_missing_profile_file_until_it_exists(
 ) -> None:
     import_files(command, {**FILES, **app}, *FILES)
     (command.directory / ".env.production").unlink()
-    warning = ".env.production not found, so the command gets the settings of .env, and may inherit its secrets;"
+    warning = ".env.production not found, so the command gets the settings of .env;"
     assert warning in command.fw("run", *PRODUCTION, "--", "true").err
     assert warning in command.fw("check", *PRODUCTION).err
     assert warning in command.fw("run", *PRODUCTION, "--", "true").err

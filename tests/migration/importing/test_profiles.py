@@ -15,6 +15,7 @@ BASE = {".env": f"STRIPE_KEY={SECRET}\nPORT=3000\n"}
 PRODUCTION = {".env.production": f"STRIPE_KEY={OTHER}\nPORT=80\n"}
 DEVELOPMENT_VALUES = {"STRIPE_KEY": SECRET, "PORT": "3000"}
 PRODUCTION_VALUES = {"STRIPE_KEY": OTHER, "PORT": "80"}
+BOTH = "default,production"
 LOADS_BY_MODE = 'require("dotenv").config({ path: [`.env.${process.env.STAGE}`, ".env"] });\n'
 
 
@@ -150,14 +151,14 @@ def test_value_stored_for_production_overrides_a_dotenv_setting_only_in_that_pro
     import_files(command, PYTHON | BASE)
     add_profiles(command)
     set_value(command, "PORT", "80", "production")
-    assert (run_env(command), run_env(command, "--profile", "production")["PORT"]) == (DEVELOPMENT_VALUES, "80")
+    assert (run_env(command), run_env(command, "--profile", BOTH)["PORT"]) == (DEVELOPMENT_VALUES, "80")
 
 
 def test_blank_dotenv_line_overrides_a_secret_that_production_inherits(command: CommandLine) -> None:
     import_files(command, BASE)
     add_profiles(command)
     write(command, {".env": "STRIPE_KEY=\n"})
-    assert run_env(command, "--profile", "production") == {"STRIPE_KEY": ""}
+    assert run_env(command, "--profile", BOTH) == {"STRIPE_KEY": ""}
 
 
 @pytest.mark.parametrize("imported", [[".env"], [".env", ".env.production"]], ids=["plaintext", "imported"])
@@ -206,12 +207,13 @@ def test_the_root_of_a_monorepo_passes_the_profile_to_its_apps(command: CommandL
     files["api/.env.production"] = PRODUCTION[".env.production"]
     import_files(command, files, "api/.env", "web/.env", "api/.env.production")
     assert OTHER not in str(run_env(command))
-    got = run_env(command, "--profile", "production")
+    assert "STRIPE_KEY" in command.fw("run --profile production -- true", status=3).err
+    got = run_env(command, "--profile", BOTH)
     assert got == {
         find_reference(command, "api/.env", "STRIPE_KEY"): OTHER,
         find_reference(command, "web/.env", "STRIPE_KEY"): SECRET,
     }
-    assert "PORT: run the command in api" in command.fw("run --profile production -- true").err
+    assert "PORT: run the command in api" in command.fw(f"run --profile {BOTH} -- true").err
 
 
 def test_the_secret_of_the_only_app_is_a_plain_variable_at_the_root(command: CommandLine) -> None:

@@ -335,7 +335,8 @@ def move_to_root(shop: Workspace, *apps: str) -> str:
     """Move ``API_TOKEN`` as `fw set` advises, and return its messages."""
     said = fw("set API_TOKEN", stdin=NEW).unwrapped
     for app in apps:
-        shop.fw_in(app, said.split("`")[-2].removeprefix("fw "))
+        (advice,) = [part for part in said.split("`")[1::2] if "--undeclare" in part]
+        shop.fw_in(app, advice.removeprefix("fw "))
     return said
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import sys
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 import pytest
@@ -91,7 +92,7 @@ def test_compose_fails_without_fw_run_instead_of_using_its_default_for_an_import
         ("run --no-inherit", KEY),
         ("run --profile staging", OTHER),
         ("run -- fw run", KEY),
-        ("agent run", "changeme"),
+        ("agent run", "fw_withheld_*"),
         ("agent run --give SESSION_SECRET", KEY),
     ],
 )
@@ -100,7 +101,7 @@ def test_compose_starts_under_fw_run_even_if_options_withhold_the_secret(user: U
     user.shell("""printf '[profiles.staging]\n[scopes]\napi = ["API_TOKEN"]\n' >> factorywager.toml""")
     for name in ("SESSION_SECRET", "API_TOKEN"):
         user.fw(f"set {name} --profile staging", stdin=OTHER)
-    assert read_service(user, prefix)["KEY"] == key
+    assert fnmatchcase(read_service(user, prefix)["KEY"], key)
 
 
 @pytest.mark.parametrize(("line", "key"), [("SESSION_SECRET=mine", "mine"), ("SESSION_SECRET=", "changeme")])

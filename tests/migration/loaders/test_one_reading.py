@@ -93,11 +93,11 @@ def test_commands_agree_with_the_loader(loader: str, command: CommandLine, monke
 
     dotenv.write_text(imported)
     (project.root / ".env.staging").write_text(text)
-    check_run("--profile", "staging")
+    check_run("--profile", "default,staging")
     if loader == "next":  # it reads this file itself, and expands the variables of `run` again
         (project.root / ".env.staging").rename(project.root / ".env.production")
         words = probe.build_command(project.root, lines)
-        done = command.fw("run --profile production --", *words, env=build_environment("production"))
+        done = command.fw("run --profile default,production --", *words, env=build_environment("production"))
         doubts = "\n".join(row for row in done.err.splitlines() if "differently" in row)
         assert _compare(parse_output(done.out, lines), expected, doubts, lines) == []
 

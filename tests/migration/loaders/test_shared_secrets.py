@@ -105,5 +105,5 @@ def test_the_advice_for_an_app_s_profile_names_its_folder(user):
     write(user, {"apps/api/.env.production": f"DB_PASSWORD={OTHER}\n"})
     said = user.fw("import apps/api/.env.production").text
     start = said.partition("Start your app:")[2].splitlines()[0].partition(" -- ")[0].strip()
-    assert start == "cd apps/api && fw run --profile production"
+    assert start == "cd apps/api && fw run --profile default,production"
     assert _parse(user.shell(f"{start} -- node app.js")) == [[OTHER, ""]]

@@ -72,7 +72,6 @@ def test_run_warns_if_a_profile_s_setting_may_not_reach_the_app(
         (COMMENT | TEST_FILE, NEXT, "shop/production", None),
         (COMMENT | TEST_FILE, OVERRIDE, "shop/production", None),
         (REFERENCE, "dotenv-values", "shop/production", None),
-        ({".env": "KEY=typed"}, OVERRIDE, "shop", None),
     ],
 )
 def test_run_warns_if_a_profile_s_stored_value_may_not_reach_the_app(

@@ -172,7 +172,7 @@ _PROFILES = f'{PRODUCTION}[profiles.eu]\ninherits = ["production"]'
 @pytest.mark.parametrize(
     ("files", "service", "expected"),
     [
-        ({".env": "KEY=typed"}, "shop", "typed"),
+        ({".env": "KEY=typed"}, "shop", None),
         ({".env": "KEY=typed"}, "shop/production", "stored"),
         ({".env": "KEY=dev # disabled"}, "shop", None),
         ({".env": "KEY=dev # disabled"}, "shop/production", "stored"),

@@ -18,6 +18,7 @@ _FILES = {
     ".env": f"API_TOKEN={SECRET}\nMAIL_TOKEN={_MAIL}\nDB_HOST=localhost\nDB_ADDRESS=${{DB_HOST}}:5432\n",
     ".env.production": f"API_TOKEN={OTHER}\nPAGER_TOKEN={_PAGER}\nDB_HOST=db.example.com\nREGION=eu\n",
 }
+_LIVE_MAIL = "Vb4Nc8Qw2Ze6Ty1Uk9Hd"
 _DEVELOPMENT = [SECRET, "localhost", "localhost:5432", "", ""]
 _PRODUCTION = [OTHER, "db.example.com", "db.example.com:5432", _PAGER, "eu"]
 _NAMES = ("API_TOKEN", "DB_HOST", "DB_ADDRESS", "PAGER_TOKEN", "REGION")
@@ -26,7 +27,8 @@ _SHOW = f"""sh -c 'echo "{",".join(f"${name}" for name in _NAMES)}"'"""
 
 @pytest.fixture
 def shop(command: CommandLine) -> CommandLine:
-    import_files(command, _FILES, *_FILES)
+    production = f"{_FILES['.env.production']}MAIL_TOKEN={_LIVE_MAIL}\n"
+    import_files(command, _FILES | {".env.production": production}, *_FILES)
     return command
 
 
@@ -50,7 +52,7 @@ def test_run_in_a_later_ci_step_keeps_exported_values_unless_it_selects_a_profil
     _run_step(shop)
     assert _run_script(shop, script) == [_DEVELOPMENT, _DEVELOPMENT, _PRODUCTION]
     done = _run_step(shop, "--profile production")
-    assert {*done.out.decode().split()} == {f"::add-mask::{value}" for value in (OTHER, _MAIL, _PAGER)}
+    assert {*done.out.decode().split()} == {f"::add-mask::{value}" for value in (OTHER, _LIVE_MAIL, _PAGER)}
     assert _run_script(shop, script) == [_PRODUCTION] * 3
     assert _run_script(shop, "fw run --profile default -- SHOW") == [_DEVELOPMENT]
     assert "PAGER_TOKEN, REGION" in _run_step(shop, "--profile default").err
@@ -130,14 +132,16 @@ def test_export_warns_if_it_overrides_the_caller_s_own_value_of_a_secret(shop: C
     assert shop.fw("export --secrets", env={"API_TOKEN": SECRET}).err == ""
 
 
-def test_only_a_shell_export_has_an_inherited_secret_and_reports_it(shop: CommandLine) -> None:
+def test_a_shell_export_stops_at_a_secret_that_the_profile_lacks_and_a_file_skips_it(command: CommandLine) -> None:
+    import_files(command, _FILES, *_FILES)
     words = ("export", "--profile", "production")
-    assert "MAIL_TOKEN" not in shop.fw(*words, "--secrets", "--format", "json").json()
-    done = shop.fw(*words, "--secrets")
-    assert _MAIL in done.text
-    assert re.findall(r"\w+_TOKEN", done.err) == ["MAIL_TOKEN"]
-    assert "MAIL_TOKEN" not in shop.fw(*words).err
-    assert "MAIL_TOKEN" not in shop.fw(*words, "--secrets", "--except", "MAIL_TOKEN").err
+    assert "MAIL_TOKEN" not in command.fw(*words, "--secrets", "--format", "json").json()
+    done = command.fw(*words, "--secrets", status=3)
+    assert done.text == ""
+    assert set(re.findall(r"\w+_TOKEN", done.err)) == {"MAIL_TOKEN"}
+    assert "MAIL_TOKEN" not in command.fw(*words).err
+    assert "MAIL_TOKEN" not in command.fw(*words, "--secrets", "--except", "MAIL_TOKEN").err
+    assert _MAIL in command.fw("export --secrets --profile default,production").text
 
 
 @pytest.mark.parametrize(("line", "status"), [("export --secrets --format dotenv", 0), ("inject template", 3)])
