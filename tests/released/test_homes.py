@@ -34,6 +34,8 @@ _RENAMED = {
     "vault history changed --json": "secret history changed --json",
     "vault restore changed 7": "secret restore changed 7",
 }
+# Production lacks a secret in these checks, so they follow the upgrade step of 3.0.0.
+_INHERITING = {"import, profile", "monorepo, run", "monorepo, new values"}
 
 
 def _choose_marks(release: str, name: str) -> list[pytest.MarkDecorator]:
@@ -72,6 +74,8 @@ def test_answers_as_the_released_program_did(home: Place, release: str, name: st
         def run(line: Line) -> Result:
             if renamed := _RENAMED.get(" ".join(line.words)):
                 line = line._replace(words=renamed.split())
+            if name in _INHERITING and line.words[:3] == ["run", "--profile", "production"]:
+                line = line._replace(words=["run", "--profile", "default,production", *line.words[3:]])
             done = home.run(line, bus)
             said.append(done.err)
             return done

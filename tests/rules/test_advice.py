@@ -410,7 +410,8 @@ class Shell:
     def read_delivered(self, variable, place=""):
         self.user.directory = self.root / place if "/" in place else self.root
         profile = "default" if "/" in place else place or "default"
-        return parse_environment(self.user.fw(f"run --profile {profile} -- env -0").text).get(variable)
+        only = "" if profile == "default" else f"--only {variable}"  # the web app has no secret for production
+        return parse_environment(self.user.fw(f"run --profile {profile} {only} -- env -0").text).get(variable)
 
 
 @pytest.fixture(scope="module")

@@ -365,10 +365,10 @@ def test_setup_with_production_profile_does_not_adopt_values_from_the_developmen
     team = join("dotenv")
     manifest = team.folder / "factorywager.toml"
     manifest.write_text(f'{manifest.read_text()}\n[profiles]\nproduction = {{ inherits = ["default"] }}\n')
-    team.bob.fw("set OWN_TOKEN --store team --profile production", stdin=SECOND["OWN_TOKEN"])
-    team.bob.fw("set SAMPLE_TOKEN --store team --profile production", stdin=SECOND["OWN_TOKEN"])
+    for name, value in SECOND.items():
+        team.bob.fw(f"set {name} --store team --profile production", stdin=value)
     team.set_up("script")
-    team.write({".env": format_lines(["OWN_TOKEN", "SAMPLE_TOKEN"])})
+    team.write({".env": team.read_files()[".env"] + format_lines(["OWN_TOKEN", "SAMPLE_TOKEN"])})
     assert "another value" not in team.set_up("mine", "--profile production").err
     assert team.start()[0].items() >= {("OWN_TOKEN", OWN), ("SAMPLE_TOKEN", SAMPLE)}
     assert team.start("--profile", "production")[0]["OWN_TOKEN"] == SECOND["OWN_TOKEN"]

@@ -122,8 +122,10 @@ def test_start_hook_warns_of_a_plaintext_dotenv_value_only_until_the_import_is_u
 
 
 def test_setup_export_and_check_warn_if_env_production_is_missing(team):
+    team.alice.fw(f"set DB_PASSWORD --store team {PRODUCTION}", stdin=OTHER)
     (team.directory / ".env.production").unlink()
-    for line in ("setup", "export --secrets", "export --secrets --format dotenv", "check"):
+    assert "lacks any settings of .env.production" in team.carol.fw(f"setup {PRODUCTION}", env={"CI": "true"}).err
+    for line in ("export --secrets", "export --secrets --format dotenv", "check"):
         assert ".env.production not found" in team.carol.fw(f"{line} {PRODUCTION}", env={"CI": "true"}).err
 
 

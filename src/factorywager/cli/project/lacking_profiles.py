@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.errors import FactoryWagerError
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.manifest.deployed_profiles import is_deployed_profile
 
 from . import current
@@ -64,6 +65,24 @@ def describe_new_variables(session: Session, directory: str, names: Collection[s
         with closing(current.create_resolver(session, project)) as folder:
             return describe_deployments(session, folder, names)
     return []
+
+
+def needs_development(session: Session, directory: str, profile: str) -> bool:
+    """Whether a start in a folder stops because the profile lacks a secret that development has."""
+    with suppress(FactoryWagerError):  # the start reports it
+        project = current.load_project(session, (), directory)
+        with closing(current.create_resolver(session, project)) as folder:
+            survey = get_survey(session).list_profiles(
+                folder, [DEFAULT_PROFILE, profile], lambda resolver: resolver.manifest.declarations
+            )
+            labels = {
+                (state.profile, name): variable.label
+                for state in session.run(survey)
+                for name, variable in state.variables.items()
+            }
+        missing = [name for (owner, name), label in labels.items() if owner == profile and label == "missing"]
+        return any(labels.get((DEFAULT_PROFILE, name)) in ("set", "not shared") for name in missing)
+    return False
 
 
 def list_folder_variables(session: Session, resolver: Resolver) -> list[str]:

@@ -52,7 +52,8 @@ def test_staging_build_from_the_monorepo_root_gives_an_app_no_production_secret(
 
 
 def test_a_build_gets_no_production_value_if_the_profile_empties_the_secret(shop: Checkout) -> None:
-    shop.add(_FILES | {".env.staging": "KEY=\nOTHER=other # comment"}, f"{NEXT} turbo")
+    files = _FILES | {".env.staging": "KEY=\nOTHER=other # comment"}
+    shop.add(files, f"{NEXT} turbo", declare={"KEY": 'required = ["default", "production"]'})
     assert shop.deliver("turbo build", profiles="staging").variables[_PRODUCTION_LINE] == ""
 
 
