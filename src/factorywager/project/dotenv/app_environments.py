@@ -11,9 +11,7 @@ from collections.abc import Mapping
 from typing import Final, TypeAlias
 
 from factorywager.model.paths import make_relative_path
-from factorywager.model.settings import ENTERED_APP_VARIABLE
-
-from .preload import APPS_VARIABLE
+from factorywager.model.settings import APPS_VARIABLE, ENTERED_APP_VARIABLE
 
 AppValues: TypeAlias = Mapping[str, str | None]  # ``None`` removes the root's value, so that the app's loader decides
 

@@ -124,9 +124,10 @@ class Declaration:
     Attributes:
         entry: the entry's name in the project's service.
         file: the file in which the value is delivered, if any.
+        foreign_entry: the ``from`` key: the entry of another program or protocol that holds the value, if any.
     """
 
-    __slots__ = ("entry", "file", "table", "variable")
+    __slots__ = ("entry", "file", "foreign_entry", "table", "variable")
 
     about: _OptionalKey[str] = _OptionalKey()
     docs: _OptionalKey[str] = _OptionalKey()
@@ -157,11 +158,7 @@ class Declaration:
         self.table = table
         self.entry = str(table.get("name") or variable_to_entry_name(variable))
         self.file = self._describe_file(table["as"]) if table.get("as") is not None else None
-
-    @property
-    def foreign_entry(self) -> str | None:
-        """The ``from`` key: the entry of another program or protocol that holds the value, if any."""
-        return self.table.get("from")
+        self.foreign_entry: str | None = table.get("from")
 
     @property
     def required(self) -> bool:
@@ -441,12 +438,12 @@ class Manifest:
     def _grouped(self) -> frozenset[str]:
         return frozenset(name for group in self.groups.values() for names in group.values() for name in names)
 
-    @property
+    @cached_property
     def sources(self) -> Mapping[str, Mapping[str, Any]]:
         """The keys of each source, including the built-in ones."""
         return self.document["sources"]  # type: ignore[no-any-return]
 
-    @property
+    @cached_property
     def reads_team(self) -> bool:
         """Whether one of the sources is a team file."""
         return any(table["kind"] == "team" for table in self.sources.values())

@@ -16,7 +16,6 @@ from factorywager.project.dotenv.forms import (
     list_needing_preload,
 )
 from factorywager.project.dotenv.grouping import VariableWarning
-from factorywager.project.dotenv.preload import is_loaded_by_node
 from factorywager.project.dotenv.syntax.loaders import LOADERS, TURBO
 
 if TYPE_CHECKING:
@@ -138,6 +137,8 @@ def _make_altered_error(resolver: Resolver, file: DotenvFile, name: str) -> Conf
 
 def may_node_load(layout: DotenvLayout, file: DotenvFile, argv: Sequence[str] = ()) -> bool:
     """Whether a command has ``node --env-file`` for a file, or may start a task of Vite+ that has."""
+    from factorywager.project.dotenv.preload import is_loaded_by_node
+
     if is_loaded_by_node(file.path, argv):
         return True
     if LOADERS["node"] in layout.loaders or LOADERS["vite"] not in layout.loaders:
