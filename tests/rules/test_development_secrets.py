@@ -110,6 +110,24 @@ def test_a_sample_in_the_profiles_own_file_is_no_value(author, line, status):
     author.fw(f"run {PRODUCTION} -- true", status=status)
 
 
+@pytest.mark.parametrize("value", ["typed$Rt9Kp7Zx2Qw", "redis://:typed-4Rt9Kp7Zx2Qw@${HOST}"])
+def test_a_dollar_sign_does_not_make_a_developers_value_a_deployments(author, value):
+    with (author.directory / ".env").open("a") as file:
+        file.write(f"HOST=localhost\nSESSION_SECRET={value}\n")
+    (author.directory / ".env.production").write_text("HOST=live\n")
+    assert "the value in .env counts as development's" in author.fw(f"run {PRODUCTION} -- true", status=3).unwrapped
+
+
+def test_a_server_that_imported_its_dotenv_for_the_profile_may_add_a_secret_there(server):
+    dotenv = server.directory / ".env"
+    dotenv.write_text(f"API_KEY={LIVE_KEY}\n")
+    server.fw(f"import {PRODUCTION} .env")
+    dotenv.write_text(f"{dotenv.read_text()}SESSION_SECRET={LIVE_SESSION}\n")
+    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+    for line in (f"run {PRODUCTION} -- true", f"check {PRODUCTION}"):
+        assert "`fw import .env`" not in server.fw(line, status=(0, 3)).unwrapped
+
+
 def test_a_value_that_a_developer_typed_into_dotenv_is_not_a_deployments(author):
     with (author.directory / ".env").open("a") as file:
         file.write("SESSION_SECRET=typed-4Rt9Kp7Zx2Qw\n")
@@ -310,6 +328,10 @@ def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path,
     # Here, the app had development's value, and must not get an empty one instead.
     hint = alice.fw(f"run {PRODUCTION} {SHOW}", status=3).unwrapped
     assert "`profile.production.required = false`" in hint
+    linked = (alice.directory / ".env").read_text()
+    (alice.directory / ".env").write_text(f"{linked}SESSION_SECRET=\n")
+    alice.fw(f"run {PRODUCTION} -- true", status=3)
+    (alice.directory / ".env").write_text(linked)
     for line in ("team init alice", "team push SESSION_SECRET", f"team push API_KEY {PRODUCTION}"):
         alice.fw(line)
 
@@ -329,11 +351,12 @@ def test_a_server_starts_without_a_secret_that_its_imported_file_lacks(tmp_path,
     assert alice.fw(f"run {PRODUCTION} -- sh -c", 'echo "${SESSION_SECRET-unset}"').text == "unset\n"
 
 
-def test_staging_stops_without_a_secret_that_its_build_took_from_productions_file(tmp_path):
+@pytest.mark.parametrize("development", [FILES[".env"], f"API_KEY={DEV_KEY}\n"], ids=["both", "only production"])
+def test_staging_stops_without_a_secret_that_its_build_took_from_productions_file(tmp_path, development):
     user = User(tmp_path / "alice")
     live = f"API_KEY={LIVE_KEY}\nSESSION_SECRET={LIVE_SESSION}\n"
     files = {"package.json": '{"dependencies": {"next": "16"}}', ".env.staging": f"API_KEY={LIVE_KEY}2\n"}
-    write_project(user, user.home / "shop", {**FILES, **files, ".env.production": live})
+    write_project(user, user.home / "shop", {**FILES, **files, ".env": development, ".env.production": live})
     user.fw("import .env .env.production .env.staging")
     (user.directory / ".env").unlink()
     assert "SESSION_SECRET is missing" in user.fw("run --profile staging -- true", status=3).err

@@ -77,6 +77,21 @@ def test_server_without_its_profile_stops_although_development_needs_nothing(tea
     team.carol.fw("run -- true")
 
 
+def test_server_pulls_the_teams_value_over_its_own(team):
+    server = Member(team, "server")
+    server.fw(f"set API_KEY {PRODUCTION}", stdin="own-4Rt9Kp7Zx2Qw")
+    server.fw(f"team pull API_KEY --force {PRODUCTION}")
+    assert server.fw(f"get API_KEY {PRODUCTION}").text.strip() == LIVE
+    assert "Nothing to pull" in server.fw(f"team pull {PRODUCTION}").err
+    server.fw("team pull", status=4)
+
+
+def test_server_without_its_profile_exports_no_line_of_its_dotenv(team):
+    team.declare('[dotenv]\nfiles = [".env"]')
+    (team.directory / ".env").write_text("API_KEY=own-4Rt9Kp7Zx2Qw\n")
+    assert Member(team, "server").fw("export --secrets --format dotenv", status=4).text == ""
+
+
 def test_push_with_a_profile_key_skips_an_inherited_value_unless_it_is_named(team):
     team.declare("[secrets.DEV_TOKEN]\nrequired = false")
     team.alice.fw("set DEV_TOKEN --store team", stdin="made-up")

@@ -21,8 +21,10 @@ def make_vite_project(**scripts: str) -> dict[str, str]:
 
 def test_import_suggests_fw_run_with_profile_option_if_no_script_loads_the_imported_file(command: CommandLine) -> None:
     import_files(command, make_vite_project(submit="uploader"))
-    output = import_files(command, {".env.submit": f"STORE_SECRET={OTHER}\n"}, ".env.submit")
-    assert "Start your app: fw run --profile default,submit -- npm run dev" in output
+    write(command, {".env.submit": f"STORE_SECRET={OTHER}\n"})
+    for options in ("--dry-run", "--yes"):
+        output = command.fw(f"import .env.submit {options}").output
+        assert "Start your app: fw run --profile default,submit -- npm run dev" in output
     assert run_env(command, "--profile", "default,submit").items() >= {("STORE_SECRET", OTHER), ("API_TOKEN", SECRET)}
 
 

@@ -32,7 +32,7 @@ DELIVERIES: Final[Mapping[str, Sequence[str]]] = {
 # Kinds of sources to which nothing is ever written.
 READ_ONLY_KINDS: Final = frozenset({"env", "file", "prompt", "command", "lease"})
 
-COMPILED_SCHEMA_VERSION: Final = 8  # of the document; with another number, it is compiled again
+COMPILED_SCHEMA_VERSION: Final = 9  # of the document; with another number, it is compiled again
 
 
 class ChainItem(NamedTuple):

@@ -84,7 +84,8 @@ def test_staging_run_passes_production_s_secret_if_a_script_may_load_its_dotenv_
 @pytest.mark.parametrize("command", ["next build", "sh release.sh", ""])
 @pytest.mark.parametrize(("staging", "value"), [("OTHER=other # comment", ""), ("KEY=staging # comment", "staging")])
 def test_staging_gets_no_production_value(shop: Checkout, command: str, staging: str, value: str) -> None:
-    shop.add({".env.production.local": _FILES[".env.production.local"], ".env.staging": staging}, NEXT)
+    files = {".env.production.local": _FILES[".env.production.local"], ".env.staging": staging}
+    shop.add(files, NEXT, declare={"KEY": 'required = ["production"], profile.staging.required = false'})
     delivered = shop.deliver(command, profiles="staging")
     assert delivered.variables[_PRODUCTION_LINE] == value
     assert "live" not in _list_values(delivered)
