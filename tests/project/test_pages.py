@@ -96,7 +96,8 @@ def _prepare(shell: Shell, line: str) -> None:
 
 
 def _import_with_staging(shell: Shell, shop: Path) -> None:
-    (shop / ".env.staging").write_text("STRIPE_KEY=example-staging-9Kp4Rt\n")
+    database = "DATABASE_URL=postgres://app:example-staging-3Lm8Tc@db/shop\n"
+    (shop / ".env.staging").write_text(f"STRIPE_KEY=example-staging-9Kp4Rt\n{database}")
     _prepare(shell, "fw import --yes .env .env.staging")
 
 
