@@ -113,7 +113,7 @@ class Profile:
         world.values[TOKEN], world.files[TOKEN] = live, ".env.production"
 
     def after_import(world):
-        world.user.env["FACTORYWAGER_PROFILE"] = "production"
+        world.user.env["FACTORYWAGER_PROFILE"] = "default,production"
 
     enter = after_import  # `TeamColleague` has switched to another user by then
 

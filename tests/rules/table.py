@@ -47,8 +47,7 @@ def check_export(world):
     line = "export --secrets --format json"
     # A deployment's export inherits a secret only on request. What is forwarded was chosen on the near side.
     if Profile in world.situations and FarSide not in world.situations:
-        assert world.values[PASSWORD] not in world.user.fw(line, status=(0, 3)).text
-        line += " --profile default,production"
+        assert world.values[PASSWORD] not in world.user.fw(f"{line} --profile production", status=(0, 3)).text
     exported = world.user.fw(line).json()
     assert {name: exported.get(name) for name in world.values} == world.values
     assert exported.get("STRIPE_KEY") == ("sk_test_dummy" if EditedFile in world.situations else None)
@@ -182,8 +181,8 @@ def check_import_undo(world):
     world.user.directory = world.root
     done = world.user.fw("import --undo --all")
     written = {name: dotenv_values(world.root / world.files.get(name, ".env")).get(name) for name in world.values}
-    if profile := world.user.env.get("FACTORYWAGER_PROFILE"):
-        written |= dotenv_values(world.root / f".env.{profile}")
+    if world.user.env.get("FACTORYWAGER_PROFILE"):
+        written |= dotenv_values(world.root / ".env.production")
     assert written == world.values, done
 
 

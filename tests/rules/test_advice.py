@@ -142,7 +142,7 @@ ALONE = {
 }
 MORE_ALONE = {
     "missing in a profile, by check": Case(
-        DELETE_BOTH, "fw check --profile production", "is missing", {"API_TOKEN production": NEW}
+        DELETE_BOTH, "fw check --profile production", "API_TOKEN is missing", {"API_TOKEN production": NEW}
     ),
     "missing in an app, by run": Case(DELETE_IN_APP, "fw run -- true", "no value for", IN_APP),
     "optional and not set": Case(
@@ -192,10 +192,10 @@ MORE_ALONE = {
     "nothing to revoke": Case(
         [], "fw secret revoke API_TOKEN --profile production", "no previous values", ONLY_PRODUCTION
     ),
-    "inherited, so not rotated": Case(
+    "only in development, so not rotated": Case(
         ["fw delete API_TOKEN --profile production"],
         "fw rotate API_TOKEN --profile production --dry-run",
-        "is inherited",
+        "no secret named",
         ONLY_PRODUCTION,
     ),
     "old value in another profile": Case(
@@ -319,7 +319,7 @@ MORE_IN_TEAM = {
         [],
         "fw delete API_TOKEN --store team --profile production",
         "still has API_TOKEN",
-        {"API_TOKEN production": TOKEN},
+        {"API_TOKEN default,production": TOKEN},
         recheck=None,
         advice="fw delete API_TOKEN --profile production",
     ),
@@ -530,7 +530,7 @@ def test_check_at_a_monorepo_root_prints_manifest_lines_that_enable_an_apps_prof
     with (shell.root / "factorywager.toml").open("a") as manifest:
         print(*lines, sep="\n", file=manifest)
     if inherits:
-        delivered = parse_environment(shell.user.fw("run --profile staging -- env -0").text).values()
+        delivered = parse_environment(shell.user.fw("run --profile default,staging -- env -0").text).values()
         assert NEW in delivered
         assert TOKEN in delivered
         assert WEB not in delivered
@@ -708,7 +708,7 @@ def test_a_refused_honcho_gets_each_profiles_secret_after_the_advised_steps(tmp_
 
     files = {".env": f"API_TOKEN={TOKEN}\nDB_PASSWORD={OTHER}\n", ".env.test": "API_TOKEN=test\n"}
     shell = Shell(tmp_path)
-    write_project(shell.user, shell.root, {**files, ".env.staging": f"API_TOKEN={LIVE}\n"})
+    write_project(shell.user, shell.root, {**files, ".env.staging": f"API_TOKEN={LIVE}\nDB_PASSWORD={NEW}\n"})
     (shell.root / "requirements.txt").write_text("honcho\n")
     shell.user.fw("import .env .env.staging", status=20)
     shell.user.env["PATH"] = build_environment(Needs(python=("honcho",)))["PATH"]

@@ -315,7 +315,7 @@ def test_set_in_the_production_profile_does_not_change_dotenv_or_development_val
             manifest.write('\n[profiles.production]\ninherits = ["default"]\n')
     before = file.read_bytes(), start_app(ann)
     assert list_warnings(ann.fw(f"set {name} --profile production", stdin=NEW)) == []
-    assert start_app(ann, "--profile", "production")[0][name] == NEW
+    assert start_app(ann, "--profile", "default,production")[0][name] == NEW
     assert (file.read_bytes(), start_app(ann)[0].get(name)) == (before[0], before[1][0].get(name))
     ann.fw("check")
 

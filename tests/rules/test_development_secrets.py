@@ -246,6 +246,14 @@ def test_developments_value_never_replaces_a_lost_one(command):
     assert command.fw(f"run {PRODUCTION} -- printenv API_KEY").text.split() == [LIVE_KEY]
 
 
+def test_deleting_a_deployments_secret_says_that_its_start_stops(author):
+    author.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    said = author.fw(f"delete SESSION_SECRET --yes {PRODUCTION}").unwrapped
+    assert "production now lacks SESSION_SECRET, so its start stops" in said
+    assert "inherits" not in said
+    assert "--undeclare" not in said
+
+
 def test_list_shows_only_what_the_profile_gets(server):
     assert "session" not in server.fw(f"list --show {PRODUCTION}").text.lower()
     server.fw("team pull SESSION_SECRET")

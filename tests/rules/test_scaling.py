@@ -48,7 +48,7 @@ WRITES_EACH = (ENTRIES, DECRYPTIONS, STORE_CALLS)
 STEPS = (
     Step("get SECRET_1", growing=()),
     Step("run -- true"),
-    Step("run --profile production -- true"),
+    Step("run --profile default,production -- true"),
     Step("hook bash --update"),
     Step("export --secrets"),
     Step("list"),

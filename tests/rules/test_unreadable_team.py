@@ -112,10 +112,11 @@ def test_a_former_member_still_gets_a_value_that_production_inherits(team):
 def test_user_without_team_access_gets_production_values_from_the_shell_or_their_own_store(team, make):
     bob = make(team)
     bob.fw("setup")
-    assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY", env=LIVE).text == LIVE["API_KEY"] + "\n"
-    assert bob.fw(f"get API_KEY {PRODUCTION}", env=LIVE).text == LIVE["API_KEY"] + "\n"
+    own = DEV | LIVE
+    assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY", env=own).text == LIVE["API_KEY"] + "\n"
+    assert bob.fw(f"get API_KEY {PRODUCTION}", env=own).text == LIVE["API_KEY"] + "\n"
     bob.fw(f"run -- fw run {PRODUCTION} -- true", status=STATUSES[make])  # those are not the user's own variables
-    for name, value in LIVE.items():
+    for name, value in own.items():
         bob.fw(f"set {name} {PRODUCTION}", stdin=value)
     assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY").text == LIVE["API_KEY"] + "\n"
 
@@ -158,7 +159,7 @@ def test_a_default_and_values_built_from_it_are_not_used_for_production(team):
     for name in ("DB_PASSWORD", "DB_URL", "QUEUE_URL"):
         done = bob.fw(f"get {name} {PRODUCTION}", status=3)
         assert done.out == b"", name
-        assert "team key" in done.err
+        assert ("only development's value" if name == "QUEUE_URL" else "team key") in done.err
 
 
 def test_the_shell_hook_loads_no_development_value(team):

@@ -16,7 +16,13 @@ class Environment(NamedTuple):
     file: str
     options: tuple[str, ...]
 
+    @property
+    def start_options(self):
+        """The plaintext copy loads a profile's file over ``.env``, and so has development's other secrets."""
+        return ("--profile", _LAYERED) if self.options else ()
 
+
+_LAYERED = "default,production"
 DEVELOPMENT = Environment(".env", ())
 PRODUCTION = Environment(".env.production", ("--profile", "production"))
 
@@ -122,6 +128,12 @@ def start_without_fw(checkout, environment, variables):
 
 def start_with_run(checkout, environment, variables):
     command = choose_command(checkout.app, environment)
+    return checkout.try_fw(["run", *environment.start_options, "--", *command], variables=variables)
+
+
+def start_deployment(checkout, environment, variables):
+    """Start as a server does, with only the profile's own secrets."""
+    command = choose_command(checkout.app, environment)
     return checkout.try_fw(["run", *environment.options, "--", *command], variables=variables)
 
 
@@ -131,7 +143,7 @@ def start_with_hook(checkout, environment, variables):
         script = checkout.user.home / ".local/share/factorywager/start-hooks/start.cjs"
         variables = variables | {"NODE_OPTIONS": f'--require "{script}"'}
     if environment is PRODUCTION:
-        variables = variables | {"FACTORYWAGER_PROFILE": "production"}
+        variables = variables | {"FACTORYWAGER_PROFILE": _LAYERED}
     done = checkout.start(choose_command(checkout.app, environment), variables)
     checkout.record_messages(done.err)
     return replace(done, status=1) if "the program starts without" in done.err else done
@@ -139,7 +151,7 @@ def start_with_hook(checkout, environment, variables):
 
 def start_after_export(checkout, environment, variables):
     """As a script does that begins with ``eval "$(fw export --secrets)"``."""
-    exported = checkout.try_fw(["export", "--secrets", *environment.options], variables=variables)
+    exported = checkout.try_fw(["export", "--secrets", *environment.start_options], variables=variables)
     if exported.status:
         return exported
     command = shlex.join(choose_command(checkout.app, environment))

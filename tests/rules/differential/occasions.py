@@ -158,14 +158,14 @@ def _drop_development_keys(job, secrets):
 
 def _deploy_from_job(project, job, inherited):
     """The start may stop for a required key that only development has. Giving production a value must help."""
-    comparison = project.compare(job, PRODUCTION, inherited=inherited)
+    comparison = project.compare(job, PRODUCTION, inherited=inherited, start=apps.start_deployment)
     if comparison.has_started():
         return
     for name in [each.name for each in comparison.remaining if project.is_shared(DEVELOPMENT, each.name)]:
         value = project.shared[DEVELOPMENT, name]
         job.fw("set", name, *PRODUCTION.options, stdin=value, variables=inherited)
         job.edit_plaintext(PRODUCTION, files.assign, name, value)
-    if not project.compare(job, PRODUCTION, inherited=inherited).has_started():
+    if not project.compare(job, PRODUCTION, inherited=inherited, start=apps.start_deployment).has_started():
         raise CommandFailedError("the job does not start with production's own values")
 
 

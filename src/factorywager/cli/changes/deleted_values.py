@@ -13,6 +13,7 @@ from factorywager.errors import FactoryWagerError
 from factorywager.model.ref import variable_to_entry_name
 from factorywager.model.settings import Settings
 from factorywager.project.inventory import take_inventory
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 from .remaining_values import (
     advise_removal,
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.inventory import ValueLocation
     from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 # The kinds of places that are listed only if they have a value.
 _KINDS_WITH_VALUES: Final = ("store", "dotenv", "file", "env")
@@ -58,10 +60,13 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
             # A dry run still finds the entry.
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
+            usable = [place for place in places if is_undeclared or not _is_developments(place)]
             if session.intent.runs("remaining_values"):
-                _warn_of_remaining_values(session, project, name, places)
+                _warn_of_remaining_values(session, project, name, usable)
             if is_undeclared:
                 continue
+            if len(usable) < len(places) and not any(map(may_supply, usable)):
+                _warn_of_stopped_deployment(session, resolver, name)
 
             possible = list(filter(may_supply, places))  # one that cannot be read may have a value
             remaining = [place for place in possible if place.error is None]
@@ -143,6 +148,26 @@ def _is_leftover(session: Session, project: Project, name: str, ref: Ref) -> boo
 
 def _is_inherited(project: Project, place: ValueLocation) -> bool:
     return place.ref is not None and project.manifest.select_service(place.ref.service) != place.ref.service
+
+
+def _is_developments(place: ValueLocation) -> bool:
+    """Whether it is an entry of the default profile, which the selected deployment does not get."""
+    if place.ref is None or not place.is_refused:
+        return False
+    from factorywager.project.profile_inheritance import excludes_development
+
+    is_default = place.resolver.manifest.find_profile(place.ref.service) == DEFAULT_PROFILE
+    return is_default and excludes_development(place.resolver)
+
+
+def _warn_of_stopped_deployment(session: Session, resolver: Resolver, name: str) -> None:
+    """Development still has a value, and so still needs the declaration."""
+    inheritance = resolver.profile_inheritance
+    if inheritance is None or not inheritance.needs_own_value(resolver.manifest.declarations[name]):
+        return
+    profile = resolver.manifest.profiles[-1]
+    advice = f"if it needs none, declare `profile.{profile}.required = false`"
+    session.output.warning(f"{profile} now lacks {name}, so its start stops; {advice}")
 
 
 def _warn_of_required(session: Session, name: str, ref: Ref) -> None:

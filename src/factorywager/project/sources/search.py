@@ -124,9 +124,9 @@ class ChainSearch:
             raise
         finally:
             for answers in self._answers.values():
-                for answer in answers.values():
-                    for value in answer.values.values():
-                        value.wipe()  # values that a stronger source had, too
+                for name, answer in answers.items():
+                    if (value := answer.values.get(name)) is not None:
+                        value.wipe()  # a stronger source had one too, or the profile does not inherit it
         return lookups
 
     def start_anew(self) -> ChainSearch:
