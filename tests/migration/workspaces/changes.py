@@ -16,7 +16,7 @@ class Change(NamedTuple):
 
     Attributes:
         steps: the author shares and commits each, and the teammate pulls it. The table compares the last result.
-        job_profile: if the change has production values, what a CI job selects to get those of the author's files.
+        job_profile: if the change has production values, what everybody selects to get those of the author's files.
     """
 
     steps: Sequence[Callable[[Author], None]]

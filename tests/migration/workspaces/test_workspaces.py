@@ -21,7 +21,7 @@ from harness.runner import git
 
 from .authors import Author, ImportedAuthor
 from .changes import CHANGES, Change
-from .files import PRODUCTION, WEB
+from .files import WEB
 from .team import Team, create_checkout
 from .verdicts import Judge, View, read_plaintext
 
@@ -117,8 +117,8 @@ def test_apps_get_the_values_of_plaintext_after_a_change(
     judge.set_up_and_compare(View("teammate", team.teammate))
     judge.set_up_and_compare(View("job", team.start_job("job")))
     if change.job_profile:
-        judge.compare(View("author, production", team.author, PRODUCTION))
-        judge.set_up_and_compare(View("teammate, production", team.teammate, PRODUCTION))
+        judge.compare(View("author, production", team.author, change.job_profile))
+        judge.set_up_and_compare(View("teammate, production", team.teammate, change.job_profile))
         deployment = team.start_job("deployment")
         judge.set_up_and_compare(View("job, production", deployment, change.job_profile, has_settings=False))
     if variant.release:
