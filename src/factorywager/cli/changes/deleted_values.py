@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing, suppress
+from itertools import filterfalse
 from typing import TYPE_CHECKING, Final
 
 from factorywager.cli.entries import naming
@@ -60,21 +61,26 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
             # A dry run still finds the entry.
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
-            usable = [place for place in places if is_undeclared or not _is_developments(place)]
             if session.intent.runs("remaining_values"):
+                usable = places if is_undeclared else list(filterfalse(_is_developments, places))
                 _warn_of_remaining_values(session, project, name, usable)
-            if is_undeclared:
-                continue
-            if len(usable) < len(places) and not any(map(may_supply, usable)):
-                _warn_of_stopped_deployment(session, resolver, name)
+            if not is_undeclared:
+                _check_declared(session, resolver, name, ref, places)
 
-            possible = list(filter(may_supply, places))  # one that cannot be read may have a value
-            remaining = [place for place in possible if place.error is None]
-            layout = resolver.dotenv.layout_by_variable.get(name)
-            if not remaining and project.manifest.requires(project.manifest.declarations[name]):
-                _warn_of_required(session, name, ref)
-            elif all(_is_inherited(project, place) for place in possible):
-                _unlink(session, layout, name)  # without a value, a reference would give the app an empty one
+
+def _check_declared(session: Session, resolver: Resolver, name: str, ref: Ref, places: Sequence[ValueLocation]) -> None:
+    """Warn if a start now stops without a variable, and remove the line of one that the profile no longer has."""
+    project = resolver.project
+    possible = list(filter(may_supply, places))  # one that cannot be read may have a value
+    if possible and all(map(_is_developments, possible)):
+        _warn_of_stopped_deployment(session, resolver, name)
+
+    remaining = [place for place in possible if place.error is None]
+    if not remaining and project.manifest.requires(project.manifest.declarations[name]):
+        _warn_of_required(session, name, ref)
+    elif all(_is_inherited(project, place) for place in possible):
+        # Without a value, a reference would give the app an empty one.
+        _unlink(session, resolver.dotenv.layout_by_variable.get(name), name)
 
 
 def warn_if_required(session: Session, ref: Ref) -> None:
