@@ -383,7 +383,7 @@ def test_moving_keeps_each_profile_s_value_and_can_be_reversed(ann):
 def test_delete_in_a_profile_removes_the_variable_from_that_profiles_dotenv_file(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     (warning,) = list_warnings(ann.fw("delete API_TOKEN --profile production"))
-    assert "which this profile inherits" in warning
+    assert "production now lacks API_TOKEN" in warning
     ann.fw("import --undo --all")
     assert "API_TOKEN" not in (ann.directory / ".env.production").read_text()
 
