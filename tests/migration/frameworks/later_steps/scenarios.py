@@ -18,7 +18,7 @@ _SECRETS = dict.fromkeys((TOKEN, PASSWORD, TYPED, OWN), "%s")
 _LINES = {**_SECRETS, PORT: "3000", **OPTIONS}
 _BUILT = {**_LINES, URL: f"postgres://app:${{{PASSWORD}}}@localhost/shop"}
 _TEST = {".env.test": {TOKEN: "test"}}
-_PROFILES = {f".env.{name}": {TOKEN: "%s", PASSWORD: "%s"} for name in ("staging", "production")}
+_PROFILES = {f".env.{name}": _SECRETS for name in ("staging", "production")}
 _WITH_DOLLAR, _WITH_HASH = "Zk39$xQp7 #b", "Vb27 #rcX5"
 _WEB = "apps/web"
 
@@ -109,7 +109,7 @@ def _select(app: ProjectCopy) -> None:
 
     # docs/rules.md: a profile's values override every file, also in tests and builds.
     if not app.program:
-        for name in (TOKEN, PASSWORD):
+        for name in _SECRETS:
             app.type_value(name, app.secrets[".env.staging", name])
         for path in (*_TEST, *_PROFILES):
             (app.folder / path).unlink()
