@@ -9,6 +9,8 @@ import pytest
 from .in_process import ImportProject
 from .workshop import DJANGO, NEXT, OTHER, SECRET, read, read_lines, read_manifest, write
 
+pytestmark = pytest.mark.external
+
 VITE = {"package.json": '{"devDependencies": {"vite": "8"}}', "vite.config.js": "export default {}\n"}
 FILES = {
     ".env": f"STRIPE_KEY={SECRET}\nDEV_TOKEN={SECRET}d\n",
