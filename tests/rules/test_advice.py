@@ -101,7 +101,7 @@ MATE_SETS_PRODUCTION = f"mate {set_value('API_TOKEN --store team --profile produ
 ALONE = {
     "missing": Case(["fw delete API_TOKEN"], "fw run -- true", "is missing", {"API_TOKEN": NEW}),
     "missing in a profile": Case(
-        DELETE_BOTH, "fw status --profile production", "Missing:", {"API_TOKEN production": NEW}
+        DELETE_BOTH, "fw status --profile production", "Missing: API_TOKEN", {"API_TOKEN production": NEW}
     ),
     "missing beside the shell's profile": Case(
         ["fw delete API_TOKEN", PRODUCTION], "fw run --profile default -- true", "is missing", {"API_TOKEN": NEW}

@@ -302,7 +302,7 @@ def test_hint_to_rerun_a_command_in_an_apps_folder_keeps_options_but_omits_secre
         (COMMENT, "", "delete KEY --undeclare", [], [""]),
         (COMMENT | {".env.local": "KEY=typed"}, "", "delete KEY --undeclare", [".env.local"], ["", "KEY=typed"]),
         (PROFILES, "required = false", "delete KEY", [], ["", PROFILE_LINK]),
-        (PROFILES, "", "delete KEY --profile production", ["inherits"], [LINK, ""]),
+        (PROFILES, "", "delete KEY --profile production", ["now lacks KEY"], [LINK, ""]),
         (PROFILES, "", "delete KEY --undeclare", ["vault (production)"], ["", ""]),
         (COMMENT, None, "delete fw://shop/key", [], [""]),
         ({".env": "KEY=dev # comment\nURL=db/${KEY}"}, "", "delete KEY --undeclare", ["URL"], ["URL=db/${KEY}"]),
@@ -441,7 +441,7 @@ def test_move_of_one_profile_in_a_script_keeps_the_other_profile_s_value(ada, sh
     shop.add(PROFILES)
     before = ada.fw(f"get KEY --profile {other}").text
     warnings = list_warnings(ada.fw(f"secret move KEY KEY_OLD --profile {profile}"))
-    assert_warns(warnings, *["inherits"] * (other == "default"))
+    assert_warns(warnings, *["now lacks KEY"] * (other == "default"))
     ada.fw(f"set KEY --profile {profile}", stdin=NEW)
     assert ada.fw(f"get KEY --profile {other}").text == before
     assert all("# KEY=" in read(shop, name) for name in PROFILES)
