@@ -247,7 +247,8 @@ class LocalTeam:
 def load_team(factory: pytest.TempPathFactory, *steps: Callable[[LocalTeam], None]) -> LocalTeam:
     """Return the team after these steps. Each state is built once, and copied back to the same path for each test."""
     root = factory.getbasetemp() / "local-team"
-    saved = root.with_name("-".join([root.name, "saved", *(step.__name__ for step in steps)]))
+    names = [f"{step.__module__.rpartition('.')[2]}.{step.__name__}" for step in steps]  # two files may share a name
+    saved = root.with_name("-".join([root.name, "saved", *names]))
     shutil.rmtree(root, ignore_errors=True)
     if saved.exists():
         shutil.copytree(saved, root)
