@@ -110,7 +110,9 @@ ALONE = {
     "missing in the named store": Case(
         ["fw delete API_TOKEN", "export FACTORYWAGER_STORE=memory"], "fw run --store vault -- true", "is missing"
     ),
-    "invalid": Case([add_keys('type = "int"')], "fw check", "must be", {"API_TOKEN": "4"}, typed="4"),
+    "invalid": Case(
+        [add_keys('type = "int"')], "fw check", "1 problem found", {"API_TOKEN": "4"}, typed="4", after="must be"
+    ),
     "still required": Case(
         ["cd apps/web"], "fw delete WEB_SECRET", "still requires", recheck="fw run -- true", after="is missing"
     ),
