@@ -6,14 +6,12 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from factorywager.formats.shell_lexer import ShellLexer
+
 from .env_read import EnvRead
 from .quoting import LinePositions
 
 _NAME: Final = "[A-Z][A-Z0-9_]*"  # by convention a variable of the environment is in capitals (POSIX.1, 8.1)
-_QUOTED_HEREDOC: Final = re.compile(r"<<-?[ \t]*(?:\\|['\"])(\w+)")  # a document in which nothing is replaced
-_NON_CODE: Final = re.compile(
-    r"(?P<comment>(?<![^\s;&|(])#[^\n]*)|(?P<double>\"(?:[^\"\\]|\\.)*\")|(?P<single>'[^']*')|\\.", re.DOTALL
-)
 _READ: Final = re.compile(rf"(?<!\\)\$(?:(?P<bare>{_NAME})\b|\{{[#!]?(?P<name>{_NAME})(?P<how>:?[-=?+])?)")
 _SET: Final = re.compile(
     rf"(?m)(?:^|[;&|({{\s])(?:(?:export|readonly|local|declare|typeset)\s+(?:-\w+\s+)*)?({_NAME})\+?="
@@ -43,24 +41,11 @@ def find_reads(text: str) -> Iterator[EnvRead]:
 
 
 def _blank_non_code(text: str) -> str:
-    """The text with comments and single-quoted strings blanked; in double quotes variables are read."""
-    text = _blank_heredocs(text)
-    return _NON_CODE.sub(_blank, text)
+    """The text with spaces wherever the shell expands nothing."""
+    lexer = ShellLexer(text, is_lenient=True)
+    list(lexer.read_commands())
 
-
-def _blank(match: re.Match[str]) -> str:
-    if match["double"] is not None:
-        return match[0]
-    return re.sub(r"[^\n]", " ", match[0])
-
-
-def _blank_heredocs(text: str) -> str:
-    """Blank the here-documents with a quoted delimiter, line by line because there may be many."""
-    lines, end = text.split("\n"), None
-    for number, line in enumerate(lines):
-        if end is not None:
-            end = None if line.strip("\t ") == end else end
-            lines[number] = " " * len(line)
-        elif (heredoc := _QUOTED_HEREDOC.search(line)) is not None:
-            end = heredoc[1]
-    return "\n".join(lines)
+    characters = list(text)
+    for begin, end in lexer.inert:
+        characters[begin:end] = " " * (end - begin)
+    return "".join(characters)

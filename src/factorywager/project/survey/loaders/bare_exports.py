@@ -7,26 +7,24 @@ reference, the variable gets that text, because a shell does not expand the outp
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from factorywager.formats.shell_lexer import ShellLexer, ShellSyntaxError, ShellWord, split_commands
 from factorywager.project.survey.files import is_makefile
 
 _EXPORT: Final = re.compile(
     r"(?<![\w./-])(?P<command>export|env|(?:declare|typeset) +-g?xg?)[ \t]+(?P<arguments>(?:[\w=-]+ +){0,8})"
-    r"(?:\$\((?P<make>shell )?|`)"
+    r"(?P<substitution>\$\((?P<make>shell )?|`)"
 )
 _ONLY_FILTERS: Final = frozenset({"awk", "cat", "dirname", "echo", "egrep", "grep", "sed", "sort", "tr", "xargs"})
 _RUNS_FW: Final = re.compile(r"\b(?:fw|factorywager) run\b")
 # A line that only starts `fw run`. In `fw run -- psql "$DATABASE_URL"`, the shell would insert the reference.
 _ONLY_RUNS_FW: Final = re.compile(r"[^$`;&|#]{0,200}\b(?:fw|factorywager) run\b(?:[^$`;&|]|\$[@*\d])*")
 _NEEDS_NO_SECRET: Final = re.compile(r"|#.*|fi|(?:cd|echo|set) [^$`;&|]*")
-_TOKEN: Final = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.|[()`]""")
 _END_OF_COMMAND: Final = re.compile(r"""\s*(?:2> *\S+\s*)?(?:$|;|&(?!>)|\|\||[)}#\\])|["']""")
-_PUNCTUATION: Final = "|()<>;&"
 _SED_COMMAND: Final = re.compile(r"/((?:\\.|[^/\\])+)/ *(!?d|p)|s/((?:\\.|[^/\\])+)//")
 _CLASSES: Final = {
     "space": r"\s",
@@ -70,8 +68,9 @@ def find_export_pipelines(name: str, line: str) -> Iterator[ExportPipeline]:
     line = line.replace("$$", "$")
 
     for opening in _EXPORT.finditer(line):
-        end = _find_closing(opening)
-        if end is None:
+        try:
+            end = ShellLexer(line).skip_substitution(opening.start("substitution")) - 1
+        except ShellSyntaxError:
             continue
         is_only_argument = not opening["arguments"] and _END_OF_COMMAND.match(line, end + 1) is not None
         yield ExportPipeline(
@@ -79,19 +78,6 @@ def find_export_pipelines(name: str, line: str) -> Iterator[ExportPipeline]:
             may_be_bare=is_only_argument and opening["command"] != "env",
             is_literal=not _is_expanded_later(opening),
         )
-
-
-def _find_closing(opening: re.Match[str]) -> int | None:
-    """Return the position of the character that ends a command substitution."""
-    depth = 1
-    for token in _TOKEN.finditer(opening.string, opening.end()):
-        if opening[0].endswith("`"):
-            depth -= token[0] == "`"
-        else:
-            depth += (token[0] == "(") - (token[0] == ")")
-        if not depth:
-            return token.start()
-    return None
 
 
 def _is_expanded_later(opening: re.Match[str]) -> bool:
@@ -107,27 +93,25 @@ def is_only_for_fw(pipeline: ExportPipeline, line: str, later_lines: Sequence[st
     if not line.rstrip()[:-1].endswith(pipeline.commands):  # another command follows on the same line
         return False
     commands = [text for text in map(str.strip, later_lines) if not _NEEDS_NO_SECRET.fullmatch(text)]
-    commands = [_TOKEN.sub(_drop_quoted_argument, command) for command in commands]
-    return bool(commands) and all(map(_ONLY_RUNS_FW.fullmatch, commands))
+    return bool(commands) and all(map(_only_runs_fw, commands))
 
 
-def _drop_quoted_argument(token: re.Match[str]) -> str:
-    """Remove text that the script's shell passes on unchanged, as in ``python -c "import app; app.main()"``."""
-    text = token[0]
-    if _RUNS_FW.search(text):  # another shell runs it: sh -c 'fw run -- app; seed'
-        return text
-    if text.startswith("'"):
-        return ""
-    if text.startswith('"') and not re.search("[$`]", text):
-        return ""
-    return text
+def _only_runs_fw(line: str) -> bool:
+    for word in filter(_is_quoted_argument, (word for command in split_commands(line) for word in command.words)):
+        line = line.replace(word.text, "")
+    return _ONLY_RUNS_FW.fullmatch(line) is not None
+
+
+def _is_quoted_argument(word: ShellWord) -> bool:
+    """Whether the script's shell passes a text on unchanged, as in ``python -c "import app; app.main()"``."""
+    is_script = _RUNS_FW.search(word.text)  # another shell runs it: sh -c 'fw run -- app; seed'
+    return word.value != word.text and not word.is_computed and not is_script
 
 
 def list_selected_references(pipeline: str, text: str) -> list[str]:
     """The variables whose ``NAME=${…`` a pipeline passes on; none if a command such as envsubst may change that."""
     for program, *words in _split_commands(pipeline):
-        is_file = ".env" in program or program == "/dev/null"  # the target of a redirection
-        if not is_file and program.rpartition("/")[2] not in _ONLY_FILTERS:
+        if program.rpartition("/")[2] not in _ONLY_FILTERS:
             return []
         if program == "awk" and any(word.startswith("-F") for word in words):  # it may print only the names
             return []
@@ -149,17 +133,8 @@ def _select_rows(pipeline: str, text: str) -> list[str]:
 
 
 def _split_commands(pipeline: str) -> list[list[str]]:
-    lexer = shlex.shlex(pipeline, posix=True, punctuation_chars=_PUNCTUATION)
-    lexer.whitespace_split = True
-    lexer.commenters = ""
-    commands: list[list[str]] = [[]]
-    with suppress(ValueError):  # an open quote
-        for word in lexer:
-            if word.strip(_PUNCTUATION):
-                commands[-1].append(word)
-            else:
-                commands.append([])
-    return [command for command in commands if command]
+    commands = [[word.value for word in command.list_arguments()] for command in split_commands(pipeline)]
+    return list(filter(None, commands))
 
 
 def _apply_filter(program: str, words: Sequence[str], rows: list[str]) -> list[str]:

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
+from itertools import batched
 from typing import Final
 
+from factorywager.formats.shell_lexer import split_commands
 from factorywager.project.survey.files import Survey, is_makefile, join_paths
 from factorywager.project.survey.packages import read_package
 from factorywager.project.survey.recorded_loaders import (
@@ -30,7 +32,8 @@ _SCRIPT: Final = re.compile(
     r"|devcontainer\.json|\.devcontainer\.json"
 )
 _MAY_LOAD: Final = "|".join(("env", "sudo", "bun", *(rf"\b{name}\b" for name in PROCFILE_LOADERS)))
-SEPARATOR: Final = re.compile(r"&&|\|\||;")
+_SEPARATOR: Final = re.compile(r"&&|\|\||;")
+_QUOTED_CODE: Final = re.compile(r"""(?s)["'(`](.*)["')`]""")
 _WORD: Final = r"""["']?((?:\$\([^()\n]*\)|[^\s"';&|()<>,\]])+)"""
 ENV_FILE_OPTION: Final = re.compile(rf"""--env-file(?:-if-exists)?(?:=|["',\s]+){_WORD}""")
 # Deno takes a file's name only after `=`, and also calls the option --env. Its options precede the script.
@@ -215,9 +218,30 @@ def _find_supabase_uses(survey: Survey, path: str, text: str) -> Iterator[Loader
             yield LoaderUse("supabase", path, (file,), tool=_SUPABASE)
 
 
+def split_list(line: str) -> list[str]:
+    """Return the commands and pipelines of a line, also those in quotes, as in ``sh -c "…"`` or a JSON value."""
+    positions = [0, *_find_separators(line, 0), len(line)]
+    return [line[begin:end] for begin, end in batched(positions, 2, strict=True)]
+
+
+def _find_separators(code: str, offset: int) -> Iterator[int]:
+    """Yield the beginning and the end of each ``&&``, ``||`` and ``;``, apart from those in a message."""
+    if not _SEPARATOR.search(code):
+        return
+    for command in split_commands(code):
+        words = command.list_arguments()
+        is_message = any(word.text in ("echo", "printf") for word in words[:1])
+        for word in () if is_message else words:
+            if quoted := _QUOTED_CODE.search(word.text):
+                yield from _find_separators(quoted[1], offset + word.begin + quoted.start(1))
+        if _SEPARATOR.match(command.separator):
+            yield offset + command.end
+            yield offset + command.end + len(command.separator)
+
+
 def follow_folders(line: str, folders: list[str]) -> Iterator[tuple[str, list[str]]]:
     """Yield each command or pipeline in a script's line, with the folders in which it may run."""
-    for command in SEPARATOR.split(line):
+    for command in split_list(line):
         if change := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
             folders = [join_paths(folder, [change[1]])[0] for folder in folders]
         yield command, folders

@@ -15,7 +15,7 @@ from factorywager.project.survey.files import Survey, decode_text, is_makefile, 
 
 from .bare_exports import ExportPipeline, find_export_pipelines, is_only_for_fw
 from .code import LANGUAGES, WRITE_MODE, is_test_file
-from .commands import SEPARATOR, expand_variables, find_script_uses
+from .commands import expand_variables, find_script_uses, split_list
 from .paths import mask_variables, strip_comments
 
 # Prose, data, generated files, ignore lists, and CI, which does not have the developer's dotenv files.
@@ -199,7 +199,7 @@ def _find_words(
 
     # The statement's first line may tell what the name is for, as "exclude:" does above a list.
     above = _list_lines_above(lines, index)
-    continues_command = bool(above) and not SEPARATOR.search(" ".join(above))
+    continues_command = bool(above) and len(split_list(" ".join(above))) == 1
     head = above[0][:_MAX_LINE_LENGTH].rstrip("\\") if continues_command else ""
 
     # The scripts of package.json and composer.json are shell commands, in which a name needs no quotes.
@@ -209,7 +209,7 @@ def _find_words(
     is_message = _IN_MESSAGE.search(previous_line + before_last_name) is not None
 
     with_defaults = re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", line)  # ${ENV_FILE:-.env} becomes .env
-    for command in SEPARATOR.split(with_defaults):
+    for command in split_list(with_defaults):
         for before, word, after in _split_at_file_names(command, needles):
             # In code, a name that is only part of a string counts only in a command, as in os.system("cat .env").
             is_whole_string = before.endswith(("'", '"', "`", "=")) and after.startswith(("'", '"', "`"))

@@ -23,11 +23,8 @@ _LAUNCHERS_WITH_SUBCOMMAND: Final = (
 _PROGRAM_FOLDERS: Final = ("node_modules/.bin/", "venv/bin/")
 _MAX_CALLS: Final = 5  # scripts that call each other
 
-# These two are compiled on import, because the daemon would otherwise do that again for each start.
-_SEPARATOR: Final = re.compile(r"(?<![<>])&+|[;|\n]+")  # not the & of 2>&1
-_WORD: Final = re.compile(r"""(?:"[^"]*"|'[^']*'|\S)+""")
 _SHELL: Final = r"(?:ba|z|da)?sh -[a-z]*c "
-_WITHOUT_EFFECT: Final = r"#|cd |(?:echo|printf|mkdir|rm|tee|set|exit|true)\b(?!.*\$)"
+_WITHOUT_EFFECT: Final = r"cd |(?:echo|printf|mkdir|rm|tee|set|exit|true)\b(?!.*\$)"
 _MAY_TAKE_VALUE: Final = r"-(?![xvqs]+$|-$)[^=]+"
 
 
@@ -137,15 +134,16 @@ def _resolve(argv: Sequence[str], folder: str, calls: Sequence[ScriptCall]) -> l
 
 def _follow_folders(line: str, folder: str) -> Iterator[tuple[list[str], str]]:
     """Yield the words of each simple command, and the folder in which it runs."""
+    from factorywager.formats.shell_lexer import split_commands  # most commands have no script
+
     start = folder
-    for raw in _SEPARATOR.split(line):
-        part = raw.strip(" \t()")
-        if words := _WORD.findall(part):
-            yield words, folder
-        if part.startswith("cd "):
-            target = os.path.normpath(os.path.join(folder, part[3:].strip(" '\"")))
+    for command in split_commands(line):
+        if command.words:
+            yield [word.text for word in command.words], folder
+        if [word.text for word in command.words[:1]] == ["cd"]:
+            target = os.path.normpath(os.path.join(folder, command.list_arguments()[-1].value))
             folder = target if os.path.isdir(target) else start
-        if raw.rstrip().endswith(")"):  # the end of a subshell
+        if command.separator == ")":  # the end of a subshell
             folder = start
 
 
