@@ -20,10 +20,10 @@ from factorywager.project.survey.files import (
 )
 from factorywager.project.survey.loaders.node_options import drops_preload, list_overwriting_files
 from factorywager.project.survey.packages import read_scripts
+from factorywager.project.survey.readers import RepositorySurvey
 from factorywager.system.repositories import find_worktree_root
 
 from .checkout import load_project
-from .importing.readers import RepositorySurvey
 from .importing.start_warnings import list_moved_secrets
 
 if TYPE_CHECKING:

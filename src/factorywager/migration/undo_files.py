@@ -24,8 +24,7 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.model import Ref
     from factorywager.operations import Operations
-
-    from .importing.readers import RepositorySurvey
+    from factorywager.project.survey.readers import RepositorySurvey
 
 
 class LoaderFinder:
@@ -37,7 +36,7 @@ class LoaderFinder:
     def find_loaders(self, file: FileWithPlaceholders) -> list[DotenvLoader]:
         names = file.loaders
         if names is None:
-            from .importing.readers import RepositorySurvey
+            from factorywager.project.survey.readers import RepositorySurvey
 
             folder = os.path.dirname(file.path)
             top = find_worktree_root(folder) or folder

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import format_path
@@ -75,7 +76,11 @@ def describe_script_readers(resolver: Resolver, read_commands: Callable[[], Iter
         script = name_script_reader(layout, environment)
         if script is None or (script != MAKEFILE and _has_other_reader(environment, read_commands())):
             continue
-        if lacking := _list_empty(layout, environment) | _list_skipped(layout, environment):
+        lacking = _list_empty(layout, environment) | _list_skipped(layout, environment)
+        # The hook serves the program, so only a makefile's own use of a secret goes without it.
+        if script == MAKEFILE:
+            lacking &= set(re.findall(r"\$[$({]*(\w+)", "\n".join(layout.nearby.read_makefiles().values())))
+        if lacking:
             yield f"{script} did not get {join_first(sorted(lacking))}; start it with `fw run`"
 
 

@@ -7,8 +7,8 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 
-from factorywager.migration.importing.readers import DotenvReader, RepositorySurvey
 from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
+from factorywager.project.survey.readers import DotenvReader, RepositorySurvey
 
 
 def package(*needs: str, name: str = "app", **scripts: str) -> str:

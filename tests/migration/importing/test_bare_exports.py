@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from factorywager.migration.importing.cautions import list_reader_warnings
-from factorywager.migration.importing.readers import RepositorySurvey
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.header import add_header
 from factorywager.project.manifest.compiled import DotenvTable
+from factorywager.project.survey.readers import RepositorySurvey
 from harness.command_line import CommandLine
 from harness.parts import require
 

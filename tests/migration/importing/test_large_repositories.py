@@ -9,9 +9,9 @@ import pytest
 
 from factorywager.cli.output import Output
 from factorywager.cli.terminal import progress
-from factorywager.migration.importing.readers import RepositorySurvey
 from factorywager.project.survey import committed_examples
 from factorywager.project.survey.loaders import mentions
+from factorywager.project.survey.readers import RepositorySurvey
 from harness.in_process import fw
 from harness.monorepo import create_monorepo
 

@@ -23,16 +23,21 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import pytest
+
+from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret, __version__
 from factorywager.model.settings import Settings
 from factorywager.operations import Operations
-from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
+from factorywager.project.dotenv.delivery.deliver import deliver, expect_entries
+from factorywager.project.dotenv.delivery.result import Delivery
+from factorywager.project.dotenv.editing import untracked
 from factorywager.project.dotenv.request import DeliveryRequest, make_name_filter
 from factorywager.project.dotenv.syntax.header import HEADER
-from factorywager.project.outcome import reveal_and_wipe
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
+from factorywager.project.start_hooks.omissions import HookOmissions
 from factorywager.running.declared import select_declared
 from factorywager.stores.memory import MemoryStore
 
@@ -50,6 +55,16 @@ PRODUCTION = '[profiles.production]\ninherits = ["default"]\n'
 _MARKED_LINE = re.compile(r"(\w+)=(.*) # (shadowed )?(comment|reference|uncommented|disabled|deleted)")
 
 
+def set_committed(monkeypatch: pytest.MonkeyPatch, contents: bytes | None) -> None:
+    """Answer in place of git when it is asked for the committed version of a file."""
+
+    def read_committed_file(*_: object) -> Flow[bytes | None]:
+        yield from ()
+        return contents
+
+    monkeypatch.setattr(untracked, "read_committed_file", read_committed_file)
+
+
 class Delivered(NamedTuple):
     """What a program gets.
 
@@ -62,7 +77,7 @@ class Delivered(NamedTuple):
     variables: dict[str, str]
     environment: dict[str, str]
     messages: list[str]
-    delivery: DotenvDelivery
+    delivery: Delivery
 
     def assert_messages(self, *patterns: str | None) -> None:
         """Check that there are just these messages. ``*`` stands for any text, and ``None`` for no message."""
@@ -165,6 +180,7 @@ class Checkout:
         only: Sequence[str] = (),
         excluded: Sequence[str] = (),
         kept: Mapping[str, str] | None = None,
+        is_for_hook: bool = False,
         **options: Any,
     ) -> Delivered:
         """Take the steps of `fw run`.
@@ -194,12 +210,12 @@ class Checkout:
             if only or excluded:
                 may_deliver = make_name_filter(resolver.manifest, names, only, excluded, is_scoped=False)
                 request = request._replace(may_deliver=may_deliver)
-            delivery = DotenvDelivery(resolver, request)
+            request = request._replace(kept=kept or {})
+            expect_entries(resolver, request)
             outcomes = run(resolver.resolve_for_program(names, callers_first=request.callers_first))
-            resolver.require(delivery.relax_requirements(outcomes))
-            values = reveal_and_wipe(outcomes)
-            run(delivery.compute_variables(values))
-            added = delivery.read_settings(values, kept) | delivery.variables
+            omissions = HookOmissions() if is_for_hook else None
+            delivery = run(deliver(resolver, request, outcomes, omissions=omissions))
+            added = {**delivery.settings, **delivery.variables}
 
         inherited = {name: value for name, value in caller.items() if name not in delivery.unset}
         variables = {self._labels.get(name, name): value for name, value in added.items()}

@@ -21,26 +21,12 @@ services:
   proxy: {image: a, depends_on: {app: {condition: service_started}}}
   listing: {image: a, env_file: .env, environment: [DEBUG]}
   later: {image: a, env_file: [.env, later.env]}""",
-    "Makefile": """\
-migrate: DB = own
-migrate: check ## Update the schema
-\t@migrate -path db/migrations -database $(URL) up
-check:
-\t@echo checking
-all: migrate up
-each: $(NAMES:%=%)
-\t@echo done
-up:
-\tcd . && $(TOOL) up
-deploy:
-\tbin/deploy""",
+    "Makefile": "up:\n\tdocker compose up",
     "later.env": "DEBUG=own",
-    "compose.live.yaml": "services:\n  app: {environment: [DEBUG]}",
-    "compose.tools.yaml": "services:\n  app: {image: a, env_file: .env, profiles: [tools]}",
-    "compose.chosen.yaml": "services:\n  app:\n    env_file: ${FILE:-.env}",
+    "compose.including.yaml": "include: [compose.yaml]",
     "package.json": """{"scripts": {
-"up": "docker compose up", "start": "npm run up", "loop": "npm run loop", "lint": "eslint . && prettier -c .",
-"prepared": "docker compose up", "preprepared": "./render", "steps": "docker compose up $SERVICES",
+"up": "docker compose up", "start": "npm run up", "lint": "eslint . && prettier -c .",
+"prepared": "docker compose up", "preprepared": "./render", "chosen": "docker compose -f compose.yaml up",
 "own": "COMPOSE_FILE=other.yaml docker compose up db"}}""",
 }
 _OVERRIDE = "from dotenv import load_dotenv\nload_dotenv(override=True)"
@@ -58,48 +44,39 @@ def _judge(shop: Checkout, command: str, **options: object) -> str:
 @pytest.mark.parametrize(
     ("command", "expected"),
     [
-        ("docker compose up", REFUSED),
-        ("docker-compose -p x up -d --pull always", REFUSED),
-        ("docker compose up proxy", REFUSED),
-        ("docker compose run --rm app sh -e DEBUG", REFUSED),
-        ("docker compose -f compose.tools.yaml --profile tools up", REFUSED),
-        ("docker compose -f compose.tools.yaml up", SILENT),
-        ("docker compose up db listing later", SILENT),
-        ("docker compose up --no-deps proxy", SILENT),
-        ("docker compose run -e DEBUG app", SILENT),
-        ("docker compose -f compose.yaml --file=compose.live.yaml up", SILENT),
+        ("docker compose up", SILENT),
         ("docker compose down", SILENT),
-        ("docker compose logs -f app", SILENT),
-        ("DEBUG=mine docker compose up", SILENT),
+        ("npm start", SILENT),
         ("git commit -m compose", SILENT),
         ("npm run lint", SILENT),
         ("uv run python -m ruff check", SILENT),
-        ("docker compose -f compose.chosen.yaml up", WARNED),
-        ("docker compose --dry-run up", WARNED),
-        ("COMPOSE_FILE=compose.yaml docker compose up", WARNED),
-        ("npm run up", REFUSED),
-        ("npm start", REFUSED),
-        ("yarn -s up", REFUSED),
-        ("npm run up -- db", SILENT),
+        ("DEBUG=mine make up", SILENT),
+        ("npm run chosen", REFUSED),
+        ("docker compose -f compose.including.yaml up", WARNED),
         ("npm run up -w api", WARNED),
         ("npm run prepared", WARNED),
-        ("npm run steps", WARNED),
         ("npm run own", WARNED),
-        ("npm run loop", WARNED),
-        ("sh up.sh", WARNED),
-        ("make", SILENT),
-        ("make -s migrate URL=x", SILENT),
-        ("make all", WARNED),
-        ("make each NAMES=up", WARNED),
-        ("make deploy", WARNED),
-        ("make -C other migrate", WARNED),
+        ("make up", WARNED),
     ],
 )
-def test_compose_is_refused_only_if_it_starts_a_container_with_the_wrong_value(
+def test_compose_is_doubted_only_where_it_cannot_be_given_the_profile(
     shop: Checkout, command: str, expected: str
 ) -> None:
-    shop.add(_FILES | _COMPOSE, "compose-env-file", toml=PRODUCTION)
+    shop.add(_FILES | _COMPOSE, "compose-env-file dotenv", toml=PRODUCTION)
     assert _judge(shop, command) == expected
+
+
+def test_a_script_with_its_own_compose_file_is_told_the_command_that_works(shop: Checkout) -> None:
+    shop.add(_FILES | _COMPOSE, "compose-env-file dotenv", toml=PRODUCTION)
+    with pytest.raises(ConflictError, match="app container would not get the profile's DEBUG") as caught:
+        shop.deliver("npm run chosen", profiles="production")
+    assert _judge(shop, str(caught.value.hint).split("`")[-2]) == SILENT
+
+
+def test_no_command_is_doubted_for_compose_if_no_script_starts_it(shop: Checkout) -> None:
+    files = {"compose.yaml": _COMPOSE["compose.yaml"], "Makefile": "migrate:\n\t./migrate"}
+    shop.add(_FILES | files, "compose-env-file dotenv", toml=PRODUCTION)
+    assert _judge(shop, "make migrate") == SILENT
 
 
 @pytest.mark.parametrize(
@@ -117,34 +94,14 @@ def test_a_line_that_passes_its_own_variable_on_is_no_conflict(
     shop: Checkout, base: str, own: str, expected: str
 ) -> None:
     shop.add({**_COMPOSE, ".env": base, ".env.production": f"DEBUG={own}"}, "compose-env-file", toml=PRODUCTION)
-    assert _judge(shop, "docker compose up app") == expected
+    assert _judge(shop, "make up") == expected
 
 
-@pytest.mark.parametrize(
-    ("name", "use", "expected"),
-    [
-        ("TAG", "image: app:${TAG:-latest}", WARNED),
-        ("TAG", "image: app:${TAGS}", REFUSED),
-        ("PORT", "ports: ['${PORT}:3000']", WARNED),
-        ("PORT", "ports: ['${PORT}:${PORT}']", REFUSED),
-        ("COMPOSE_PROJECT_NAME", "image: app", WARNED),
-    ],
-)
-def test_compose_is_not_refused_for_a_setting_that_is_meant_for_itself(
-    shop: Checkout, name: str, use: str, expected: str
-) -> None:
-    compose = f"services:\n  app:\n    env_file: .env\n    {use}"
-    files = {".env": f"{name}=3000", ".env.production": f"{name}=80", "compose.yaml": compose}
-    shop.add(files, "compose-env-file", toml=PRODUCTION)
-    assert _judge(shop, "docker compose up") == expected
-
-
-@pytest.mark.parametrize(("others", "hint"), [("python-dotenv", "NAME=${NAME:-VALUE}"), ("dotenv", "`environment`")])
+@pytest.mark.parametrize(("others", "hint"), [("python-dotenv", "NAME:-VALUE"), ("dotenv", "`environment`")])
 def test_a_default_is_suggested_only_if_every_loader_expands_it(shop: Checkout, others: str, hint: str) -> None:
     shop.add(_FILES | _COMPOSE, f"compose-env-file {others}", toml=PRODUCTION)
-    with pytest.raises(ConflictError, match="app container would get DEBUG from") as caught:
-        shop.deliver("docker compose up", profiles="production")
-    assert hint in str(caught.value.hint)
+    delivered = shop.deliver("make up", profiles="production")
+    delivered.assert_messages(f"warning: *started by Makefile, package.json, takes DEBUG from .env*{hint}")
 
 
 @pytest.mark.parametrize(
@@ -153,18 +110,16 @@ def test_a_default_is_suggested_only_if_every_loader_expands_it(shop: Checkout, 
         ("python-dotenv-override", "python app.py", _OVERRIDE, REFUSED),
         ("python-dotenv-override next", "uv run uvicorn app:app", _OVERRIDE, REFUSED),
         ("dotenv-values", "python -m app", "config = dotenv_values('.env')", REFUSED),
-        ("dotenv-override", "node app.js", "require('dotenv').config({ override: true })", REFUSED),
+        ("dotenv-override", "node app.js", "require('dotenv').config({ override: true })", SILENT),
         ("python-dotenv-override python-dotenv", "python app.py", _OVERRIDE, WARNED),
-        ("python-dotenv-override", "python other.py", _OVERRIDE, WARNED),
-        ("python-dotenv-override", "python app.py", "if DEVELOPMENT:\n    load_dotenv(override=True)", WARNED),
-        ("python-dotenv-override", "python app.py", "load_dotenv(FILE, override=True)", WARNED),
+        ("python-dotenv-override", "python app.py", "load_dotenv()", WARNED),
         ("python-dotenv-override", "make run", _OVERRIDE, WARNED),
         ("dotenv-values", "python app.py", "config = dotenv_values()\nconfig |= os.environ", WARNED),
         ("python-dotenv-override", "mypy app.py", _OVERRIDE, SILENT),
         ("python-dotenv-override dotenv", "node app.js", _OVERRIDE, SILENT),
     ],
 )
-def test_a_runtime_is_refused_only_if_its_program_lets_the_file_win(
+def test_a_runtime_is_refused_only_if_all_its_loaders_prefer_the_file(
     shop: Checkout, loaders: str, command: str, code: str, expected: str
 ) -> None:
     sources = {"app.py": "from shop.config import x", "app.js": "require('./config')", "other.py": "import os"}
@@ -178,19 +133,53 @@ def test_a_hook_is_never_refused(shop: Checkout) -> None:
 
 
 @pytest.mark.parametrize(
-    ("command", "expected"),
-    [
-        ("npm start", SILENT),
-        ("node a.js", SILENT),
-        ("npm run migrate", WARNED),
-        ("npm start -w api", WARNED),
-        ("make", WARNED),
-    ],
+    ("command", "expected"), [("npm start", SILENT), ("node a.js", SILENT), ("npm run migrate", WARNED)]
 )
 def test_only_a_command_that_may_start_env_cmd_is_warned_of(shop: Checkout, command: str, expected: str) -> None:
     scripts = {"start": "npm run build && nest start", "build": "tsc", "migrate": "env-cmd typeorm migration:run"}
-    shop.add({**_FILES, "package.json": json.dumps({"scripts": scripts})}, "dotenv env-cmd", toml=PRODUCTION)
+    files = {**_FILES, ".env": 'DEBUG="two\nlines"', "package.json": json.dumps({"scripts": scripts})}
+    shop.add(files, "dotenv env-cmd", toml=PRODUCTION)
     assert _judge(shop, command) == expected
+
+
+@pytest.mark.parametrize(
+    ("loader", "path", "code", "command", "expected"),
+    [
+        ("dotenv-values", "tests/test_keys.py", "dotenv_values('.env')", "python app.py", SILENT),
+        ("dotenv-values", "tests/test_keys.py", "dotenv_values('.env')", "pytest", WARNED),
+        ("viper", "config.go", 'viper.SetConfigFile(".env")\nviper.AutomaticEnv()', "./server", SILENT),
+        ("viper", "config.go", 'viper.SetConfigFile(".env")', "./server", WARNED),
+    ],
+)
+def test_a_loader_that_leaves_the_app_its_variable_is_not_blamed(shop: Checkout, loader, path, code, command, expected):
+    shop.add({**_FILES, path: code}, f"{loader} python-dotenv", toml=PRODUCTION)
+    assert _judge(shop, command) == expected
+
+
+@pytest.mark.parametrize(
+    ("command", "expected"), [("honcho start", REFUSED), ("honcho -e .env,.env.production start", "note")]
+)
+def test_honcho_is_refused_until_it_is_given_the_profile_s_file(shop: Checkout, command: str, expected: str) -> None:
+    shop.add(_FILES, "honcho", toml=PRODUCTION)
+    if expected == REFUSED:
+        assert _judge(shop, command) == REFUSED
+    else:
+        shop.deliver(command, profiles="production").assert_messages("note: *only if it loads that file")
+
+
+@pytest.mark.parametrize(
+    ("loaders", "files", "fails"),
+    [
+        ("dotenv", {"start.sh": '[ -n "$A" ] && export $(cat .env)'}, True),
+        ("dotenv compose-env-file", _COMPOSE, True),
+        ("dotenv compose-env-file", {"compose.yaml": _COMPOSE["compose.yaml"]}, False),
+        ("dotenv shell", {".envrc": "dotenv"}, False),
+        ("make", {"Makefile": "include .env\nDEBUG = own"}, False),
+    ],
+)
+def test_a_check_fails_while_a_reader_takes_a_line(shop: Checkout, loaders: str, files, fails: bool) -> None:
+    shop.add(_FILES | files, loaders, toml=PRODUCTION)
+    assert (_judge(shop, "", fails_on_left_lines=True) == REFUSED) == fails
 
 
 @pytest.mark.parametrize(

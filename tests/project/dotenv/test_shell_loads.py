@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import ConflictError
 
-from .checkout import PRODUCTION, PYTHON, Checkout
+from .checkout import PRODUCTION, PYTHON, Checkout, set_committed
 
 REFUSED, WARNED, SILENT = "refused", "warned", "silent"
 
@@ -23,87 +23,6 @@ def _judge(shop: Checkout, command: str) -> str:
         return WARNED if shop.deliver(command, profiles="production").messages else SILENT
     except ConflictError:
         return REFUSED
-
-
-@pytest.mark.parametrize(
-    ("script", "expected"),
-    [
-        (f"{_EXPORT}\nexec node app.js", REFUSED),
-        (f'cd "$(dirname "$0")"\nif [ -f .env ]; then\n  {_EXPORT}\nfi\npsql -h "$DB_HOST"', REFUSED),
-        ("[ -f .env ] && export `cat .env`\nnpm start", REFUSED),
-        ("set -a; . ./.env; set +a\npython app.py", REFUSED),
-        ("export $(grep ^DB_ .env)\nnode app.js", REFUSED),
-        (f"{_EXPORT}\n./upload", WARNED),
-        ("exec sh -c '. ./.env; node app.js'", WARNED),
-        ("[ -f .env ] && . ./.env\nsource venv/bin/activate\npython app.py", REFUSED),
-        ("if test -f .env; then . ./.env; fi\npython app.py", REFUSED),
-        ('ROOT=$(dirname "$0")\necho "starting"; true\n. "$ROOT/.env"\nnode app.js', REFUSED),
-        (f'if [ -z "$CI" ]; then\n{_EXPORT}\nfi\nnode app.js', WARNED),
-        ('[ -z "$CI" ] && . ./.env\nnode app.js', WARNED),
-        (f'[ -z "$STAGE" ] && {_EXPORT}\nnode app.js', SILENT),
-        (f'[ -n "$STAGE" ] && {_EXPORT}\nnode app.js', WARNED),
-        ('[ -n "${STAGE:-}" ] || { set -a; . ./.env; }\nnode app.js', SILENT),
-        ('[ -n "$STAGE" ] || { echo; }\n. ./.env\nnode app.js', WARNED),
-        ('if [ -f .env ] && [ "$STAGE" != live ]; then set -a; . ./.env; fi\nnode app.js', SILENT),
-        ('if [ -f .dev ] || [ "$STAGE" != live ]; then . ./.env; fi\nnode app.js', SILENT),
-        ("if [[ $STAGE == live ]]; then\n  true\nelif [ -f .env ]; then\n  . ./.env\nfi\nnode app.js", SILENT),
-        ('if [ "$STAGE" = dev ]; then true; else\n. ./.env; fi\nnode app.js', WARNED),
-        ('if [ "$STAGE" = dev ]; then true; fi\n. ./.env\nnode app.js', WARNED),
-        ('if [ "${MODE:-dev}" = dev ]; then . ./.env; fi\nnode app.js', WARNED),
-        ('STAGE=$1\n[ "$STAGE" = dev ] && . ./.env\nnode app.js', SILENT),
-        ('. "$(dirname "$0")/lib.sh"\n[ -z "$MODE" ] && . ./.env\nnode app.js', SILENT),
-        ('. "$(dirname "$0")/lib.sh"\n[ -z "$STAGE" ] && . ./.env\nnode app.js', SILENT),
-        ("if [ $STAGE = dev ]; then ps | awk '/x/ { print }'; fi\n. ./.env\nnode app.js", WARNED),
-        ('KEY=$(. ./.env; echo "$KEY")\nnode app.js', SILENT),
-        ("$DEVELOP && . ./.env\nnode app.js", SILENT),
-        ("if [ -f .dev ]; then\n. ./.env\nfi\nnode app.js", SILENT),
-        ("env $(cat .env) true\nnode app.js", WARNED),
-        ('. "$OTHER/.env"\nnode app.js', WARNED),
-        ('cd "$(dirname "$0")/.."\n. ./.env\nnode app.js', WARNED),
-        ('. ./.env\ncase "$1" in db) psql "$DB_HOST";; esac', WARNED),
-        (". ./.env\n. ./live.conf\nnode app.js", WARNED),
-        (". ./.env\npython -m ruff check", WARNED),
-        ('test -z "$DB_HOST" && . ./.env\nnode app.js', SILENT),
-        ('KEPT=$DB_HOST\n. ./.env\nnode app.js "$KEPT"', SILENT),
-        ('echo "source .env to get a shell"\nnode app.js', SILENT),
-        ('. "$HOME/.env"\nnode app.js', SILENT),
-        ('. "$ROOT/db/.env"\nnode app.js', SILENT),
-        (f"{_EXPORT}\nDB_HOST=other node app.js", WARNED),
-        ("env $(cat .env | xargs) node app.js", WARNED),
-        (f"# {_EXPORT}\nnode app.js", SILENT),
-        ("export $(grep API_KEY .env)\nnode app.js", SILENT),
-        ("export $(grep -v DB_HOST .env)\nnode app.js", SILENT),
-        ("export $(sed 's/=.*//' .env)\nnode app.js", SILENT),
-        ("export $(cat db/.env)\nnode app.js", SILENT),
-        ("export $(cat .env .env.production)\nnode app.js", SILENT),
-        (f'{_EXPORT}\n. "./.env.$STAGE"\nnode app.js', SILENT),
-    ],
-)
-def test_a_typed_script_is_refused_only_if_it_certainly_uses_the_wrong_value(shop: Checkout, script, expected) -> None:
-    files = {**_FILES, ".env.production": "DB_HOST=db.example.com\nSTAGE=live", "start.sh": script}
-    shop.add(files, toml=PRODUCTION)
-    assert _judge(shop, "./start.sh") == expected
-    assert _judge(shop, "bash start.sh") == expected
-    assert shop.deliver("./start.sh").messages == []
-
-
-@pytest.mark.parametrize(
-    ("command", "expected"),
-    [
-        ("npm start", REFUSED),
-        *((command, WARNED) for command in ("npm run inline", "make serve", "bin/deploy")),
-        *((command, SILENT) for command in ("npm run other", "make other", "node app.js", "cat start.sh")),
-    ],
-)
-def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, command, expected) -> None:
-    files = {
-        "start.sh": f"{_EXPORT}\nnode app.js",
-        "bin/deploy": "#!/usr/bin/env bash\n./start.sh",
-        "package.json": '{"scripts": {"start": "./start.sh", "inline": "export $(cat .env) && vite", "other": "vite"}}',
-        "Makefile": "serve:\n\texport $$(xargs < .env); ./app\nother:\n\t./app",
-    }
-    shop.add({**_FILES, **files}, toml=PRODUCTION)
-    assert _judge(shop, command) == expected
 
 
 @pytest.mark.external
@@ -152,27 +71,108 @@ def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, comman
         pytest.param(f"case $1 in {'a|' * 1200}live) ;; *) . ./.env;; esac", id="many patterns"),
     ],
 )
-def test_a_conditional_load_is_warned_of_only_if_bash_runs_it(shop: Checkout, script, arguments) -> None:
+def test_a_script_gets_the_profile_s_value_whatever_its_conditions_are(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, script, arguments
+) -> None:
+    set_committed(monkeypatch, None)
     files = {".env.production": "DB_HOST=db.example.com\nSTAGE=live", "start.sh": f"{script}\nprintenv DB_HOST"}
     shop.add(_FILES | files | {"helper.sh": ". ./.env"}, toml=PRODUCTION)
     command = ["bash", "start.sh", *arguments.split()]
 
-    delivered = shop.deliver(" ".join(command), profiles="production")
-    seen = subprocess.check_output(command, env={"PATH": os.defpath, **delivered.environment})
-    assert bool(delivered.messages) == (seen == b"localhost\n")
+    delivered = shop.deliver(" ".join(command), profiles="production", may_edit=True)
+    delivered.assert_messages("warning: .env now lets a profile override DB_HOST")
+    assert subprocess.check_output(command, env={"PATH": os.defpath, **delivered.environment}) == b"db.example.com\n"
 
 
-@pytest.mark.parametrize(("folder", "expected"), [("/..", REFUSED), ("", WARNED)])
-def test_a_script_in_a_subfolder_is_refused_only_if_it_goes_to_the_files(shop: Checkout, folder, expected) -> None:
-    shop.add({**_FILES, "bin/start.sh": f'cd "$(dirname "$0"){folder}"\n. ./.env\nnode app.js'}, toml=PRODUCTION)
-    assert _judge(shop, "bin/start.sh") == expected
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        (f"{_EXPORT}\nexec node app.js", REFUSED),
+        (f'cd "$(dirname "$0")"\nif [ -f .env ]; then\n  {_EXPORT}\nfi\npsql -h "$DB_HOST"', REFUSED),
+        ("[ -f .env ] && export `cat .env`\nnpm start", REFUSED),
+        ("set -a; . ./.env; set +a\npython app.py", REFUSED),
+        ("set -a && . ./.env && node app.js", REFUSED),
+        ("export $(grep ^DB_ .env)\nnode app.js", REFUSED),
+        ("[ -f .env ] && . ./.env\nsource venv/bin/activate\npython app.py", REFUSED),
+        ("if test -f .env; then . ./.env; fi\npython app.py", REFUSED),
+        ('ROOT=$(dirname "$0")\necho "starting"; true\n. "$ROOT/.env"\nnode app.js', REFUSED),
+        ('if [ "$STAGE" = dev ]; then exit 1; fi\n. ./.env\nnode app.js', REFUSED),
+        ("case $1 in a) true;; (b) true;; esac\nlog() { echo; }\n. ./.env\nnode app.js", REFUSED),
+        ("env $(cat .env | xargs) node app.js", REFUSED),
+        ("exec sh -c '. ./.env; node app.js'", WARNED),
+        (f'if [ "$(uname)" != Plan9 ]; then {_EXPORT}; fi\nnode app.js', WARNED),
+        ('[ -z "$CI" ] &&\n  . ./.env\nnode app.js', WARNED),
+        ('[ -n "${STAGE:-}" ] || { set -a; . ./.env; }\nnode app.js', WARNED),
+        ('if [ -f .env ] && [ "$STAGE" != live ]; then set -a; . ./.env; fi\nnode app.js', WARNED),
+        ("if [ -f .env ]; then true; else . ./.env; fi\nnode app.js", WARNED),
+        ("if [ -f .dev ]; then\n. ./.env\nfi\nnode app.js", WARNED),
+        ("case $1 in dev) . ./.env;; esac\nnode app.js", WARNED),
+        ("load() {\n. ./.env\n}\nnode app.js", WARNED),
+        ("function load {\n. ./.env\n}\nnode app.js", WARNED),
+        ("(. ./.env)\nnode app.js", WARNED),
+        ('if [ "$1" = live ]; then exec node app.js; fi\n. ./.env', WARNED),
+        ("cd db\n. ./.env\nnode app.js", WARNED),
+        (". ./.env\n. ./live.conf\nnode app.js", WARNED),
+        (". ./.env\nfw run -- node app.js", WARNED),
+        (f"{_EXPORT}\nDB_HOST=other node app.js", WARNED),
+        ('. "$ENV_FILE"\nnode app.js', WARNED),
+        ('for file in .env .env.local; do . "$file"; done\nnode app.js', WARNED),
+        ('while read -r line; do export "$line"; done < .env\nnode app.js', WARNED),
+        ("source <(grep = .env)\nnode app.js", WARNED),
+        ('echo "source .env to get a shell"\nnode app.js', SILENT),
+        ('. "$HOME/.env"\nnode app.js', SILENT),
+        ('. "$ROOT/db/.env"\nnode app.js', SILENT),
+        ("set -a; . ./.env.prod.db; set +a", SILENT),
+        (f"# {_EXPORT}\nnode app.js", SILENT),
+        ("export $(grep API_KEY .env)\nnode app.js", SILENT),
+        ("export $(grep -v DB_HOST .env)\nnode app.js", SILENT),
+        ("export $(sed 's/=.*//' .env)\nnode app.js", SILENT),
+        ("export $(cat db/.env)\nnode app.js", SILENT),
+    ],
+)
+def test_for_a_line_that_is_left_a_typed_script_is_refused_only_if_it_always_loads_it(
+    shop: Checkout, script, expected
+) -> None:
+    shop.add({**_FILES, "start.sh": script}, toml=PRODUCTION)
+    assert _judge(shop, "./start.sh") == expected
+    assert _judge(shop, "bash start.sh") == expected
+    assert shop.deliver("./start.sh").messages == []
 
 
-@pytest.mark.parametrize(("first", "expected"), [("export MODE ?= dev", WARNED), ("", SILENT)])
-def test_a_makefiles_variable_may_decide_whether_a_recipe_loads_dotenv(shop: Checkout, first, expected) -> None:
-    makefile = f'{first}\nserve:\n\tif [ "$$MODE" = dev ]; then . ./.env; fi; node app.js\n'
-    shop.add({**_FILES, "Makefile": makefile}, toml=PRODUCTION)
-    assert _judge(shop, "make serve") == expected
+def test_a_script_that_also_names_the_profile_s_file_gets_only_a_note(shop: Checkout) -> None:
+    shop.add({**_FILES, "start.sh": "export $(cat .env .env.production)"}, toml=PRODUCTION)
+    shop.deliver("./start.sh", profiles="production").assert_messages("note: *only if it loads that file")
+
+
+@pytest.mark.parametrize(
+    ("command", "expected"),
+    [
+        ("npm start", REFUSED),
+        *((command, WARNED) for command in ("npm run inline", "make serve", "bin/deploy")),
+        *((command, SILENT) for command in ("npm run other", "node app.js", "docker compose up", "ruff check")),
+    ],
+)
+def test_a_command_that_may_start_such_a_script_is_warned(shop: Checkout, command, expected) -> None:
+    files = {
+        "start.sh": f"{_EXPORT}\nnode app.js",
+        "bin/deploy": "#!/usr/bin/env bash\n./start.sh",
+        "package.json": '{"scripts": {"start": "./start.sh", "inline": "export $(cat .env) && vite", "other": "vite"}}',
+        "Makefile": "serve:\n\texport $$(xargs < .env); ./app",
+    }
+    shop.add({**_FILES, **files}, toml=PRODUCTION)
+    assert _judge(shop, command) == expected
+
+
+def test_a_doubt_names_every_script_that_has_to_change(shop: Checkout) -> None:
+    files = {"Makefile": "serve:\n\t@. ./.env; ./app", "bin/dev": "#!/bin/sh\n. ./.env"}
+    shop.add(_FILES | files, "dotenv", toml=PRODUCTION)
+    delivered = shop.deliver("make serve", profiles="production")
+    delivered.assert_messages("warning: Makefile, bin?dev takes DB_HOST from .env, not from production; *double each $")
+
+
+def test_a_script_beside_another_dotenv_file_is_not_refused(shop: Checkout) -> None:
+    shop.add({**_FILES, "db/start.sh": 'cd "$(dirname "$0")"\n. ./.env', "db/.env": "A=1"}, toml=PRODUCTION)
+    assert _judge(shop, "db/start.sh") == WARNED
 
 
 def test_a_script_is_not_warned_of_a_value_that_differs_only_in_its_quotes(shop: Checkout) -> None:
@@ -197,17 +197,9 @@ def test_the_hint_gives_the_script_the_profiles_value(shop: Checkout, loaders) -
 
 
 @pytest.mark.parametrize(
-    ("loader", "script", "expected"),
-    [
-        ("shell", "set -a; . ./.env.prod.db; set +a", SILENT),
-        ("shell", 'source "$ROOT/.env.prod.db"', SILENT),
-        ("shell", ". ./.env.prod.db\n. ./.env", WARNED),
-        ("shell", '. ./.env.prod.db\n. "$ENV_FILE"', WARNED),
-        ("shell", "true", WARNED),
-        ("docker-env-file", "docker run --env-file .env.prod.db postgres", SILENT),
-        ("docker-env-file", "docker run --env-file=.env app", WARNED),
-    ],
+    ("script", "expected"),
+    [("docker run --env-file .env.prod.db postgres", SILENT), ("docker run --env-file=.env app", WARNED)],
 )
-def test_a_loader_of_another_file_is_not_blamed_for_dotenv(shop: Checkout, loader, script, expected) -> None:
-    shop.add({**_FILES, "db.sh": script}, f"{PYTHON} {loader}", toml=PRODUCTION)
+def test_docker_is_blamed_only_for_the_file_that_it_is_given(shop: Checkout, script, expected) -> None:
+    shop.add({**_FILES, "db.sh": script}, f"{PYTHON} docker-env-file", toml=PRODUCTION)
     assert _judge(shop, "./db.sh") == expected

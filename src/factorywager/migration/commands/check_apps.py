@@ -100,7 +100,7 @@ def _check_app(session: Session, app: Resolver, warnings: list[str], result: Che
             result.errors.extend(filter(None, [clone.find_error()]))
 
         app.require(outcomes, is_for_run=False)
-        if app.manifest.dotenvs and (conflict := session.run(try_delivery(app, outcomes, warnings))):
+        if app.manifest.dotenvs and (conflict := session.run(try_delivery(app, outcomes, warnings, is_check=True))):
             raise conflict
         _require_linked(session, app)
     except FactoryWagerError as error:

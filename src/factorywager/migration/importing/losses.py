@@ -25,9 +25,9 @@ from .start_warnings import find_container_losses, list_moved_secrets
 
 if TYPE_CHECKING:
     from factorywager.project.survey.loaders.mentions import DotenvMention
+    from factorywager.project.survey.readers import RepositorySurvey
 
     from .planning import FolderPlan, ImportContext, SecretMove
-    from .readers import RepositorySurvey
 
 _TEMPORARY_VAULT: Final = (
     "rebuilding or removing this container would delete the vault, and the only copy in it; import on the host, or "

@@ -18,9 +18,8 @@ from .targets import ServiceDefaults
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.operations import Operations
+    from factorywager.project.survey.readers import RepositorySurvey
     from factorywager.project.value_files import ValueFile
-
-    from .readers import RepositorySurvey
 
 _TIMEOUT = 10  # seconds for reading the files from git
 

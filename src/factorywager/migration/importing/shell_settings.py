@@ -17,8 +17,9 @@ from .side_notes import SideNote
 from .start_warnings import add_profile_option
 
 if TYPE_CHECKING:
+    from factorywager.project.survey.readers import RepositorySurvey
+
     from .planning import SecretMove
-    from .readers import RepositorySurvey
 
 # The hook helps only above the first line that may load a dotenv file.
 _HOOK_OR_LOADING: Final = r"\buse[ _]factorywager\b|\bdotenv|(?:\bsource|(?<!\S)\.) +\S*\.env\b"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError, LockedError, NotFoundError
@@ -12,14 +13,14 @@ from factorywager.migration.checkout import open_resolver
 from factorywager.model.dangerous_variables import is_dangerous
 from factorywager.project.delivery import list_deliverable
 from factorywager.project.dotenv.checks.option_lines import describe_ignored_lines
-from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
+from factorywager.project.dotenv.delivery.deliver import deliver, expect_entries
 from factorywager.project.dotenv.forms import encode_value
 from factorywager.project.dotenv.grouping import group_warnings
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.request import DeliveryRequest
 from factorywager.project.dotenv.syntax.lines import index_lines
 from factorywager.project.nested_runs.inheritance import InheritedEnvironment
-from factorywager.project.outcome import ValueStatus, reveal_and_wipe
+from factorywager.project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from factorywager.system.files.reading import decode_file_text
 
 from .entry_names import UNREAD_VALUE
@@ -168,7 +169,8 @@ def _simulate_delivery(
         # Each secret is checked in its own folder, and all apps together at the root.
         parent_variables = _list_parent_variables(project)
         request = DeliveryRequest({}, warnings.append, may_deliver=lambda name: name not in parent_variables)
-        delivery = DotenvDelivery(resolver, request._replace(includes_members=project.directory == project.root))
+        request = request._replace(includes_members=project.directory == project.root, with_settings=False)
+        expect_entries(resolver, request)
         outcomes = yield from resolver.resolve_all(list_deliverable(manifest, "run"))
 
         # A protected secret is not read, and the team's value wins over one that it has replaced. Neither can be
@@ -176,21 +178,21 @@ def _simulate_delivery(
         protected = {name for name, outcome in outcomes.items() if outcome.is_protected}
         checkable = imported.difference(protected, resolver.differing_from_team)
 
-        required = delivery.relax_requirements(outcomes)
-        unresolved = [name for name, outcome in required.items() if outcome.status is ValueStatus.MISSING_REQUIRED]
-        try:
-            resolver.require({name: required[name] for name in required if name in checkable}, is_for_run=False)
-        except NotFoundError:
-            pass  # it was missing before the import, too
-        finally:
-            values = reveal_and_wipe(outcomes)
-
         # A variable that the user's shell sets is not missing in a real `fw run`.
         shell_variables = InheritedEnvironment(os.environ, project).caller_variables
-        missing = [name for name in unresolved if name not in shell_variables]
+        missing: list[str] = []
 
-        own_values = {name: value for name, value in values.items() if name not in parent_variables}
-        yield from delivery.compute_variables(own_values)
+        def require(required: Mapping[str, ValueOutcome]) -> None:
+            unresolved = [name for name, outcome in required.items() if outcome.status is ValueStatus.MISSING_REQUIRED]
+            missing.extend(name for name in unresolved if name not in shell_variables)
+            with suppress(NotFoundError):  # it was missing before the import, too
+                resolver.require({name: required[name] for name in required if name in checkable}, is_for_run=False)
+
+        own = {name: each for name, each in outcomes.items() if each.value is None or name not in parent_variables}
+        try:
+            delivery = yield from deliver(resolver, request, own, require=require)
+        finally:
+            wipe_outcomes(outcomes)
         for layout in resolver.dotenv.layouts:
             warnings += describe_ignored_lines(layout, layout.loaders, delivery.variables)
     finally:
@@ -198,7 +200,7 @@ def _simulate_delivery(
 
     for warning in group_warnings(warnings):
         warn(warning)
-    return delivery.variables, manifest.declarations.keys() - checkable, missing
+    return dict(delivery.variables), manifest.declarations.keys() - checkable, missing
 
 
 def _list_parent_variables(project: Project) -> set[str]:

@@ -3,22 +3,17 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from factorywager.project.survey.scripts.command_steps import Step, find_certain_step
+from factorywager.project.survey.scripts.compose_command import parse_compose_command
 from factorywager.project.survey.tasks.literal_steps import list_literal_steps
 
 from .values import list_used_variables, name_script_reader
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout
-
-# Those before the subcommand, from `docker compose --help`.
-_OPTIONS_WITH_VALUE: Final = (
-    "-f", "--file", "-p", "--project-name", "--profile", "--env-file", "--project-directory", "--ansi", "--progress",
-    "--parallel",
-)  # fmt: skip
 
 
 def list_replaced_variables(layout: DotenvLayout, argv: Sequence[str], environment: Mapping[str, str]) -> set[str]:
@@ -62,25 +57,10 @@ def _list_set_variables(layout: DotenvLayout, paths: Sequence[str]) -> set[str]:
 
 
 def _list_env_files(step: Step, environment: Mapping[str, str]) -> list[str]:
-    program, *arguments = step.words
-    if program in ("docker", "podman") and "compose" in arguments:
-        arguments = arguments[arguments.index("compose") + 1 :]
-    elif program not in ("docker-compose", "podman-compose"):
+    command = parse_compose_command(step.words)
+    if command is None:
         return []
 
     variables = {**environment, **dict(word.split("=", 1) for word in step.launchers if "=" in word)}
-    paths = list(_list_option_values(arguments)) or variables.get("COMPOSE_ENV_FILES", "").split(",")
+    paths = command.options.get("--env-file") or variables.get("COMPOSE_ENV_FILES", "").split(",")
     return [os.path.normpath(os.path.join(step.folder, path)) for path in paths if path]
-
-
-def _list_option_values(arguments: Sequence[str]) -> Iterator[str]:
-    """Yield the values of ``--env-file`` before the subcommand. A later one may belong to a container's command."""
-    remaining = iter(arguments)
-    for word in remaining:
-        if not word.startswith("-"):
-            return
-        option, equals, value = word.partition("=")
-        if option in _OPTIONS_WITH_VALUE and not equals:
-            value = next(remaining, "")
-        if option == "--env-file":
-            yield value

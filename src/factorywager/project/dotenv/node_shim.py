@@ -10,10 +10,12 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from .preload import PRELOAD
+from .preload import FOLLOWED_VARIABLE, PRELOAD
+from .syntax.lines import is_reference_variable
 
 SHIMS: Final = f"{os.path.dirname(PRELOAD)}/shims"
 
+_FOLLOWED: Final = FOLLOWED_VARIABLE.encode()
 _SHELL: Final = "/bin/bash"
 _OPTIONS_FOR_SHIM: Final = ("--run", "--env-file")  # with these, Node acts before it loads the preload
 
@@ -32,6 +34,9 @@ def can_use_shim(path: str) -> bool:
 def add_shim(environment: Mapping[bytes, bytes], argv: Sequence[str]) -> dict[bytes, bytes]:
     """Return the ``PATH`` with the shim first, if a program with this environment has the preload; else nothing."""
     if os.fsencode(PRELOAD) not in environment.get(b"NODE_OPTIONS", b""):
+        return {}
+    # Settings that follow their lines are not worth a start of Bash for each `node`.
+    if not any(is_reference_variable(os.fsdecode(name)) for name in environment) and _FOLLOWED in environment:
         return {}
     # Node gets the preload anyway, and macOS would remove DYLD_LIBRARY_PATH on the way through Bash.
     if argv[0] == "node" and not any(word.startswith(_OPTIONS_FOR_SHIM) for word in argv):

@@ -199,13 +199,17 @@ class InheritedEnvironment:
         """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
         if not self.replaceable:
             return []
-        names: set[str] = set()
+        from factorywager.project.dotenv.preload import DROPPED_VARIABLE, FOLLOWED_VARIABLE, PREFERRED_VARIABLE
+
+        # These and the variables of the yielding lines would give a loader the values of an outer run's profile.
+        names = {DROPPED_VARIABLE, FOLLOWED_VARIABLE, PREFERRED_VARIABLE}
         for app in (resolver, *resolver.open_imported_members()):
             declarations = app.manifest.declarations
             names.update(
                 declarations, (declaration.file.variable for declaration in declarations.values() if declaration.file)
             )
-            names.update(name for layout in app.dotenv.layouts for file in layout.files for name in file.lines)
+            for file in (file for layout in app.dotenv.layouts for file in layout.files):
+                names.update(file.lines, file.yielding.values())
         return [*self.replaceable & ({name.upper() for name in names} if os.name == "nt" else names)]
 
     def resolve_reusable(
@@ -285,7 +289,7 @@ def build_record_variables(
 
     Args:
         resolver: of their project, if they have one.
-        settings, modes: those of the variables that are settings; see `DotenvDelivery.modes`.
+        settings, modes: those of the variables that are settings; see `Delivery.modes`.
         timestamp: see `VariableOrigin`.
         step: the result of `describe_step`, if the values are for the later steps of a CI job.
     """

@@ -47,7 +47,7 @@ def collect_mentions(directory: str, top: str, *, counts_frameworks: bool = True
         text = read_text(path)
         if counts_frameworks and _chooses_by_mode(path, text):
             return ".env.${mode}"
-        if ".env" in text.replace("process.env", ""):
+        if ".env" in text.replace("process.env", "").replace("os.environ", ""):
             texts.append(remove_comments(text))
     return "\n".join(texts)
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Final
@@ -34,6 +34,7 @@ from .files import (
 )
 
 if TYPE_CHECKING:
+    from factorywager.project.dotenv.syntax.loaders import DotenvLoader
     from factorywager.project.manifest.compiled import DotenvTable
 
 # How the names of the files begin that configure test runners and Compose.  Every run looks for defaults in these.
@@ -118,6 +119,26 @@ class NearbySurvey:
             if path not in self._defaults:
                 self._defaults[path] = find_defaults(path, self.table.directory, sources[path])
         return [path for path in paths if name in self._defaults[path]]
+
+    @cached_property
+    def scripts(self) -> Mapping[str, str]:
+        """The text of each shell script, makefile and list of tasks, by path."""
+        from .script_loads import read_scripts
+
+        return read_scripts(self.table.directory, self._top)
+
+    def read_callers(self, loader: DotenvLoader) -> dict[str, str]:
+        """Return the text of each file of code that has a loader's `DotenvLoader.call`, by path."""
+        suffix, pattern = loader.call or ("", "")
+        paths = [path for path in self.sources if path.endswith(suffix)] if suffix else []
+        texts = {path: read_text(path) for path in paths[: WIDE.folder_entries]}
+        return {path: text for path, text in texts.items() if re.search(pattern, text)}
+
+    def find_literal_reader(self, path: str) -> str | None:
+        """Return a file that would misread ``${NAME:-value}`` in a dotenv file. This searches the whole project."""
+        from .readers import RepositorySurvey
+
+        return RepositorySurvey(self._top).find_literal_reader(path)
 
     def is_only_imported(self, name: str) -> bool:
         """Whether code gets a variable only with react-native-dotenv's import, which needs no line for it."""

@@ -12,7 +12,9 @@ from factorywager.errors import NotFoundError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.operations import Operations
-from factorywager.project.dotenv.request import make_name_filter
+from factorywager.project.dotenv.delivery.deliver import open_router
+from factorywager.project.dotenv.delivery.line_reader import LineReader
+from factorywager.project.dotenv.request import DeliveryRequest, make_name_filter
 from factorywager.project.nested_runs.inheritance import build_record_variables
 from factorywager.stores.vault.store import VaultStore
 from harness.protection import make_unlocker, protect
@@ -178,11 +180,11 @@ def test_app_env_selects_a_dotenv_file_only_if_the_app_s_code_loads_that_file(
 
 def test_read_file_returns_only_the_secrets_that_the_given_dotenv_file_refers_to(shop: Checkout) -> None:
     shop.add({**COMMENT, ".env.test": "KEY=test # reference\nA=a # comment\nPORT=81", ".env.ci": "KEY=ci"}, PYTHON)
-    delivered = shop.deliver()
-    delivered.messages.clear()
-    assert run(delivered.delivery.read_file(".env.test")) == {"KEY": "test", "A": "a"}
-    assert run(delivered.delivery.read_file(".env.ci")) == {}
-    delivered.assert_messages()
+    resolver = shop.open()
+    request = DeliveryRequest({}, pytest.fail)
+    reader = LineReader(request, open_router(resolver, request))
+    assert run(reader.read_file(resolver, ".env.test")) == {"KEY": "test", "A": "a"}
+    assert run(reader.read_file(resolver, ".env.ci")) == {}
 
 
 @pytest.mark.parametrize(

@@ -6,23 +6,17 @@ import re
 
 import pytest
 
-from factorywager.project.dotenv.delivery.hook_delivery import StartHookDelivery
-
-from .. import checkout
 from ..checkout import PRODUCTION, PYTHON, Checkout, Delivered
 
 _BASE = "KEY=dev # reference\nPORT=80\nHOST=local"
 _BUILT = f"{_BASE}\nURL=db://${{KEY}}@${{HOST}}\nREPLICA=${{URL}}/2\nLD_PRELOAD=/lib/${{KEY}}"
 
 
-@pytest.fixture(autouse=True)
-def _deliver_for_a_hook(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(checkout, "DotenvDelivery", StartHookDelivery)
-
-
 def deliver(shop: Checkout, command: str, **options: str) -> Delivered:
     """In the command, ``<.env:KEY>`` stands for the unexpanded reference on that line."""
-    return shop.deliver(re.sub("<(.*?)>", lambda label: f"${{{shop.find_variable(label[1])}}}", command), **options)
+    return shop.deliver(
+        re.sub("<(.*?)>", lambda label: f"${{{shop.find_variable(label[1])}}}", command), is_for_hook=True, **options
+    )
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from factorywager.flow.blocking import run
-from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
+from factorywager.project.dotenv.delivery.deliver import open_router
 from factorywager.project.dotenv.delivery.line_reader import LineReader
 from factorywager.project.dotenv.request import DeliveryRequest
 
@@ -23,7 +23,7 @@ def test_protected_secrets_are_not_unlocked_for_the_shell_hook_or_an_unneeded_do
     shop.add(REFERENCE, PYTHON)
     resolver = shop.open()
     request = DeliveryRequest({}, pytest.fail, is_hook=is_hook)
-    reader = LineReader(request, DotenvDelivery(resolver, request).router)
+    reader = LineReader(request, open_router(resolver, request))
 
     with patch.object(resolver, "resolve_for_program", wraps=resolver.resolve_for_program) as resolve:
         assert run(reader.resolve_values(resolver, ["KEY"], skipped)) == {"KEY": "dev"}

@@ -59,7 +59,7 @@ def test_run_delivers_all_dotenv_settings_if_the_script_may_run_more_than_next_d
     shop: Checkout, scripts: dict[str, str], command: str
 ) -> None:
     shop.add({".env": _DOTENV, **_format_package(**scripts)}, NEXT)
-    assert shop.deliver(command).variables == _SETTINGS | _EARLY_SETTINGS
+    assert shop.deliver(command).delivery.settings == _SETTINGS | _EARLY_SETTINGS
 
 
 def test_next_dev_gets_the_settings_of_a_parent_folder_s_dotenv_file(

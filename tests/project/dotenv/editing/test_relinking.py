@@ -4,30 +4,18 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.flow import Flow
-from factorywager.project.dotenv.editing import relinking
 from factorywager.project.dotenv.syntax.header import remove_header
 
-from ..checkout import COMMENT, DJANGO, NEXT, PRODUCTION, PYTHON, TEST_FILE, Checkout
+from ..checkout import COMMENT, DJANGO, NEXT, PRODUCTION, PYTHON, TEST_FILE, Checkout, set_committed
 
 Files = dict[str, str]
-
-
-def _set_committed(monkeypatch: pytest.MonkeyPatch, contents: bytes | None) -> None:
-    """Answer in place of git when it is asked for the committed version of a file."""
-
-    def read_committed_file(*_: object) -> Flow[bytes | None]:
-        yield from ()
-        return contents
-
-    monkeypatch.setattr(relinking, "read_committed_file", read_committed_file)
 
 
 @pytest.mark.parametrize("folder", ["", "web"])
 def test_run_rewrites_a_secret_s_comment_as_a_reference_once_env_test_sets_the_variable(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, folder: str
 ) -> None:
-    _set_committed(monkeypatch, None)
+    set_committed(monkeypatch, None)
     shop.add({}, members=["web"] if folder else [])
     files = {".env": "KEY=dev # comment\nA=a # comment", ".env.local": "B=b # comment", **TEST_FILE}
     shop.add(files, PYTHON, folder=folder)
@@ -42,7 +30,7 @@ def test_run_rewrites_a_secret_s_comment_as_a_reference_once_env_test_sets_the_v
 def test_rewriting_a_comment_keeps_every_other_byte_of_a_file_with_latin_1(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, start: bytes
 ) -> None:
-    _set_committed(monkeypatch, None)
+    set_committed(monkeypatch, None)
     shop.add(COMMENT | TEST_FILE, PYTHON)
     file = shop.root / ".env"
     before = start + b"# caf\xe9\r\nCITY=K\xf6ln\r\n# KEY=fw://shop/key\r\nNAME=Zo\xc3\xab \xff"
@@ -68,7 +56,7 @@ def test_rewriting_a_comment_keeps_every_other_byte_of_a_file_with_latin_1(
 def test_run_leaves_dotenv_files_unchanged_if_a_reference_would_not_resolve_the_conflict(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, files: Files, loader: str, toml: str, options: dict[str, object]
 ) -> None:
-    _set_committed(monkeypatch, None)
+    set_committed(monkeypatch, None)
     shop.add(files, loader, toml=toml)
     before = [(shop.root / name).read_text() for name in files]
     shop.deliver(may_edit=True, **options)
@@ -78,7 +66,7 @@ def test_run_leaves_dotenv_files_unchanged_if_a_reference_would_not_resolve_the_
 def test_run_does_not_rewrite_a_secret_s_comment_in_env_that_env_local_overrides(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    _set_committed(monkeypatch, None)
+    set_committed(monkeypatch, None)
     shop.add({".env": "KEY=team # shadowed comment", ".env.local": "KEY=dev # comment", **TEST_FILE}, PYTHON)
     shop.deliver(may_edit=True).assert_messages("warning: *so .env.local was updated")
     assert "# KEY=fw://shop/key.base" in (shop.root / ".env").read_text()
@@ -88,7 +76,7 @@ def test_run_does_not_rewrite_a_secret_s_comment_in_env_that_env_local_overrides
 def test_run_rewrites_a_dotenv_file_only_if_editing_is_allowed_and_it_is_not_committed(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, committed: bytes | None, options: dict[str, bool]
 ) -> None:
-    _set_committed(monkeypatch, committed)
+    set_committed(monkeypatch, committed)
     shop.add(COMMENT | TEST_FILE, PYTHON)
     delivered = shop.deliver(**options)
     assert delivered.variables == {"KEY": "dev"}

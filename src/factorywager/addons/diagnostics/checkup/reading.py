@@ -20,12 +20,12 @@ from factorywager.formats.names import make_display_key
 from factorywager.matching.copies import Hit
 from factorywager.matching.detector import SecretDetector, find_possible_secrets
 from factorywager.migration.importing.finding import find_repository_root, is_home
-from factorywager.migration.importing.readers import is_project_folder
 from factorywager.migration.mcp.configs import is_mcp_file, parse_config
 from factorywager.migration.mcp.tokens import find_tokens
 from factorywager.model.op_references import has_op_reference
 from factorywager.model.paths import identify_path
 from factorywager.model.plurals import format_count
+from factorywager.project.survey.readers import is_project_folder
 from factorywager.system.files.reading import decode_file_text
 
 from .findings import CheckupGap, Exposure, ExposureKind

@@ -76,8 +76,8 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Fil
 def _warn_of_direct_readers(output: Output, path: str, filename: str) -> None:
     """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
     from factorywager.migration.importing.cautions import describe_mentions
-    from factorywager.migration.importing.readers import RepositorySurvey
     from factorywager.model.home import user_home
+    from factorywager.project.survey.readers import RepositorySurvey
     from factorywager.system.repositories import find_worktree_root
 
     folder, name = os.path.split(path)

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, NamedTuple
 from factorywager.cli.entries.hints import get_hint_builder
 from factorywager.errors import ArgumentValueError
 from factorywager.formats.structured.toml_editing import get_value, parse_document
-from factorywager.migration.importing.readers import RepositorySurvey
 from factorywager.model.paths import format_path, identify_path
 from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
@@ -19,6 +18,7 @@ from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
 from factorywager.project.manifest.compiled import DotenvTable
 from factorywager.project.manifest_file import find_manifest_in
 from factorywager.project.migrated.file_records import FileTreatment
+from factorywager.project.survey.readers import RepositorySurvey
 from factorywager.project.survey.scripts.modes import TEST, is_loaded_in, is_test_path
 
 from .dotenv_import import is_plain_dotenv

@@ -102,6 +102,11 @@ class Arrivals:
         if app.overridden and expands_references(layout) and not may_preload:
             self._add_replaced(app)
 
+    def add_settings(self, layout: DotenvLayout, settings: Mapping[str, str]) -> None:
+        """Have the preload give a Node app the settings of its own profile."""
+        if settings:
+            self.preloaded.setdefault(layout.table.directory, {}).update(settings)
+
     def _add_replaced(self, app: AppNeeds) -> None:
         """Note the app's own values over which the root's plain variable wins, even if the app has a reference."""
         from factorywager.project.survey.scripts.workspaces import has_package

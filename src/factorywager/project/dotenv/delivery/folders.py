@@ -26,7 +26,7 @@ class FolderDelivery:
     """Delivers each folder in turn. A method's ``resolver`` is that of the folder; ``self._resolver`` is the project's.
 
     Attributes:
-        variables, unset, modes: see `DotenvDelivery`.
+        variables, unset, modes: see `Delivery`.
         layouts: those that have been delivered.
     """
 
@@ -76,7 +76,7 @@ class FolderDelivery:
 
         known_values = {**values, **(yield from self._deliver_undeclared(resolver, layout, plain))}
 
-        self.router.warn_of_op_references(layout, plain)
+        self._warn_of_op_references(layout, plain)
         yield from self._report_hidden_values(resolver, layout)
 
         for file in layout.imported:
@@ -286,26 +286,34 @@ class FolderDelivery:
             and reference_variable in self._resolver.inheritance.origins
         )
 
-    def report_undelivered(
-        self,
-        layout: DotenvLayout,
-        delivered: Mapping[str, str],
-        *,
-        is_member: bool,
-        taken_by: Mapping[str, Collection[str]] | None = None,
-    ) -> None:
-        """Tell the user which values of the selected profile may not reach the program."""
-        from .undelivered import report_undelivered
+    def warn_if_files_missing(self, layout: DotenvLayout) -> None:
+        """See `routing_messages.warn_if_files_missing`. A quick check spares most runs the full one."""
+        if len(layout.imported) < len(layout.table.files):
+            from factorywager.project.dotenv.checks.routing_messages import warn_if_files_missing
 
-        request = self._request
+            warn_if_files_missing(layout, self._request, self.router.environment)
 
-        def is_wanted(name: str) -> bool:
-            is_set_by_caller = request.callers_first and name in request.environment
-            return request.may_deliver(name) and not is_set_by_caller and name not in self.reader.protected
+    def _warn_of_op_references(self, layout: DotenvLayout, plain: Collection[str]) -> None:
+        for file in layout.imported:
+            if names := self.router.list_op_references(layout, file, plain):
+                from factorywager.project.dotenv.checks.routing_messages import describe_op_references
 
-        report_undelivered(
-            self._resolver, layout, request, delivered, is_wanted, is_member=is_member, taken_by=taken_by or {}
-        )
+                for warning in describe_op_references(file, names, self._request.argv):
+                    self._request.warn(warning)
+
+    def restore_misread_lines(self, layout: DotenvLayout) -> Flow[None]:
+        """Put the literals back if a reader has come that would take a yielding line for its text."""
+        files = [file for file in layout.imported if file.yielding]
+        if not files or not self._request.may_edit:
+            return
+        from factorywager.project.dotenv.compose import may_start_scripts
+        from factorywager.project.dotenv.overriding import explain_misreading
+
+        for file in files:
+            if reader := explain_misreading(layout, file, may_start_scripts=may_start_scripts(self._request.argv)):
+                from factorywager.project.dotenv.editing.yielding import restore_for_reader
+
+                yield from restore_for_reader(layout, file, reader, self._request.warn_and_continue)
 
 
 def is_reference_enough(layout: DotenvLayout, line: DotenvLine | None) -> bool:

@@ -17,7 +17,7 @@ from .delivery import DotenvDelivery
 from .folders import FolderDelivery
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from factorywager.flow import Flow
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -25,49 +25,58 @@ if TYPE_CHECKING:
     from factorywager.project.resolver import Resolver
     from factorywager.project.start_hooks.omissions import HookOmissions
 
+    from .result import Delivery
     from .routing import VariableRouter
 
 
 class StartHookDelivery(DotenvDelivery):
     """A delivery that replaces stale variables, and notes what it leaves to the program's own loader."""
 
-    def __init__(self, resolver: Resolver, request: DeliveryRequest, omissions: HookOmissions | None = None) -> None:
-        def mention(text: str) -> None:
-            """Stay silent after `fw import --undo`, which leaves the hook on and the values in their files."""
-            if request.mention is not None and (resolver.manifest.members or resolver.dotenv.layouts[-1].is_set_up):
-                request.mention(text)
-
-        super().__init__(resolver, request._replace(mention=mention))
-        self._reader.omissions = omissions
+    def __init__(
+        self, resolver: Resolver, request: DeliveryRequest, router: VariableRouter, omissions: HookOmissions
+    ) -> None:
+        super().__init__(resolver, request, router)
+        self._folders.reader.omissions = omissions
+        self._loader_values: dict[str, str] = {}
 
     def _open_folders(self) -> FolderDelivery:
-        self._hook_folders = _StartHookFolders(self._resolver, self._request, self.router)
-        self.loader_secrets = self._hook_folders.loader_secrets
+        self._hook_folders = _StartHookFolders(self._resolver, self._request, self._router)
         return self._hook_folders
 
-    def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
-        yield from super().compute_variables(values)
+    def _add_plain(self, plain: Mapping[str, str]) -> None:
+        super()._add_plain(plain)
         for name, candidates in self._hook_folders.replacements.items():
             if len(candidates) == 1:
-                self.variables[name] = candidates.pop()
+                self._variables[name] = candidates.pop()
             else:
                 self._request.warn(state_fact(name, "different in different apps; start the app in its own folder"))
-        self.unset = [name for name in self.unset if name not in self.variables]
 
-    def _choose_settings(
-        self, candidates: Mapping[str, DotenvLayout], secrets: Mapping[str, str], kept: Mapping[str, str]
-    ) -> dict[str, str]:
+    def _choose_settings(self, candidates: Mapping[str, DotenvLayout], secrets: Mapping[str, str]) -> dict[str, str]:
         """Leave the settings to a Node or Python loader, which may read them again. It cannot select a profile."""
         left = {
             name: unquote_template(line.text) or ""
-            for name, layout in candidates.items()
+            for name, layout in self._resolver.dotenv.settings.items()
             if any(loader.runtime for loader in layout.loaders) and (line := layout.find_line(name))
         }
-        self.loader_values |= {**left, **secrets}
+        self._loader_values = {**left, **secrets}
         if not self._resolver.manifest.has_selected_profile:
             # A setting that an outer `fw` has set would otherwise be removed.
             candidates = {name: layout for name, layout in candidates.items() if name not in left or name in os.environ}
-        return super()._choose_settings(candidates, secrets, kept)
+        return super()._choose_settings(candidates, secrets)
+
+    def _build_result(self, settings: Mapping[str, str], carriers: Mapping[str, str], argv: Sequence[str]) -> Delivery:
+        result = super()._build_result(settings, carriers, argv)
+        return result._replace(loader_secrets=self._hook_folders.loader_secrets, loader_values=self._loader_values)
+
+
+def adapt_request(resolver: Resolver, request: DeliveryRequest) -> DeliveryRequest:
+    """Stay silent after `fw import --undo`, which leaves the hook on and the values in their files."""
+
+    def mention(text: str) -> None:
+        if request.mention is not None and (resolver.manifest.members or resolver.dotenv.layouts[-1].is_set_up):
+            request.mention(text)
+
+    return request._replace(mention=mention)
 
 
 class _StartHookFolders(FolderDelivery):
@@ -85,7 +94,8 @@ class _StartHookFolders(FolderDelivery):
     def _replace_stale(self, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]) -> None:
         environment = self._request.environment
         names = _list_secret_names(layout)
-        inherited = names & environment.keys()
+        # An editor may have passed on the text of a yielding line.
+        inherited = names.union(*(file.yielding for file in layout.imported)) & environment.keys()
         referenced = {name: value for name in inherited if (value := self._find_referenced(layout, name)) is not None}
         stale = {name for name in inherited if read_caller_value(layout, name, environment) is None} | {*referenced}
 

@@ -41,10 +41,7 @@ class LibraryLines:
 
     def __init__(self, resolver: Resolver, request: DeliveryRequest, router: VariableRouter | None = None) -> None:
         if router is None:
-            profiles = resolver.manifest.profiles
-            router = VariableRouter(
-                request.argv, request.environment, profiles, request.warn, request.advise, request.advise
-            )
+            router = VariableRouter(request, request.environment, resolver.manifest.profiles)
         self._resolver = resolver
         self._request = request
         self._reader = LineReader(request, router)

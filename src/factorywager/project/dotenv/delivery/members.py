@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
@@ -10,11 +11,12 @@ from factorywager.errors import FactoryWagerError, join_hint
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.inherited import find_app_layout
 from factorywager.project.dotenv.layout import DotenvLayout
-from factorywager.project.dotenv.syntax.loaders import LOADERS
+from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE
 from factorywager.project.manifest.compiled import DotenvTable
 
 from .folders import FolderDelivery, is_reference_enough
 from .member_variables import MemberVariables
+from .setting_values import choose_settings
 from .unimported_apps import find_unimported_owners
 
 if TYPE_CHECKING:
@@ -25,16 +27,19 @@ if TYPE_CHECKING:
 
     from .arrivals import Arrivals, Undelivered
     from .line_reader import OnMissing
+    from .profile_delivery import MemberProfile
 
 
 class MemberDelivery:
     """Reads each member's values, and has ``folders`` deliver its files.
 
     Attributes:
-        services: see `DotenvDelivery`.
+        services: see `Delivery`.
         undelivered, conflicts: what the members lack; see `Arrivals` and `MemberVariables`.
         stored_names: the members' variables that have a stored value.
         preloaded_apps: how many apps get values from Node's preload.
+        profiles: what a selected profile has for each member that the command may start.
+        own_names: the variables that a member declares for itself.
     """
 
     def __init__(self, resolver: Resolver, request: DeliveryRequest, folders: FolderDelivery) -> None:
@@ -46,6 +51,8 @@ class MemberDelivery:
         self.conflicts: Sequence[VariableWarning] = ()
         self.stored_names: list[str] = []
         self.preloaded_apps = 0
+        self.profiles: list[MemberProfile] = []
+        self.own_names: set[str] = set()
 
     def deliver(self, values: Mapping[str, str], plain: dict[str, str]) -> Flow[None]:
         """Deliver the secrets of the members, whose apps the program may start.
@@ -73,6 +80,7 @@ class MemberDelivery:
                 if layout in member.dotenv.layouts:
                     stored_values = yield from self._read_member(member)
                     member_plain = yield from self._deliver_member(member, stored_values)
+                    self._note_profile(member, layout, stored_values)
                 else:
                     stored_values = member_plain = yield from self._read_unimported_member(member)
                 member_variables.record_values(member, layout, stored_values, member_plain)
@@ -83,7 +91,10 @@ class MemberDelivery:
                 member_variables.record_unimported(folder, names)
 
         self.services |= member_variables.merge_into(plain)
-        self._preload_apps(member_variables.find_arrivals(plain), plain)
+        arrivals = member_variables.find_arrivals(plain)
+        for profile in self.profiles:
+            arrivals.add_settings(profile.layout, {name: profile.settings[name] for name in profile.preloaded})
+        self._preload_apps(arrivals, plain)
         self.conflicts = member_variables.conflicts
 
     def _preload_apps(self, arrivals: Arrivals, plain: Mapping[str, str]) -> None:
@@ -162,10 +173,11 @@ class MemberDelivery:
     def _deliver_member(self, member: Resolver, values: Mapping[str, str]) -> Flow[dict[str, str]]:
         """Set the variables of one member's references, and return the plain variables that the member needs."""
         layout = member.dotenv.layouts[-1]
+        yield from self._folders.restore_misread_lines(layout)
         yield from self._folders.turn_comments_into_references(member, values)
         yield from self._folders.report_team_lines(member, layout)
         if not all(self._request.is_set_by_caller(member, name) for name in values):
-            self._folders.router.warn_if_files_missing(layout)
+            self._folders.warn_if_files_missing(layout)
 
         plain: dict[str, str] = {}
         for name, value in values.items():
@@ -180,9 +192,31 @@ class MemberDelivery:
                 plain[name] = value
 
         yield from self._folders.deliver(member, layout, values, plain)
-        if member.manifest.has_selected_profile:
-            self._folders.report_undelivered(layout, values, is_member=True)
         return plain
+
+    def _note_profile(self, member: Resolver, layout: DotenvLayout, values: Mapping[str, str]) -> None:
+        """Read the settings of a member's selected profile, which reach it as they do in its own folder."""
+        request = self._request
+        if not member.manifest.has_selected_profile or not request.with_settings:
+            return
+        from .profile_delivery import MemberProfile
+
+        self.own_names.update(layout.table.variables)
+        if not self._folders.router.may_start_app(layout.table.directory, self._resolver.project.directory):
+            return
+        candidates = {
+            name: layout
+            for name, owner in member.dotenv.settings.items()
+            if owner is layout and layout.is_set_by_profile(name) and request.may_deliver(name)
+        }
+        settings = choose_settings(request, self._folders.router, candidates, values)
+        settings |= member.dotenv.escape_lines(settings)
+
+        has_node = any(loader.runtime == NODE for loader in layout.loaders)
+        is_node_app = has_node or (not layout.loaders and os.path.isfile(layout.resolve_path("package.json")))
+        self.profiles.append(
+            MemberProfile(layout, values, settings, settings if is_node_app and request.is_for_run else ())
+        )
 
 
 def _make_empty_layout(member: Resolver) -> DotenvLayout:

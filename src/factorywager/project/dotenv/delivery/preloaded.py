@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 
 from factorywager.errors import BestPracticeWarning, warn_and_continue
 from factorywager.model.plurals import join_first
-from factorywager.project.dotenv.values import collect_dependencies, is_in_environment
+from factorywager.project.dotenv.settings import is_restricted
+from factorywager.project.dotenv.values import collect_dependencies, is_in_environment, name_script_reader
 
 from .python_syntax import expand_template, read_templates
 
@@ -24,10 +25,25 @@ def disown_preloaded(resolver: Resolver) -> set[str]:
     meant for a tunnel to the profile's host, so it stays, and `warn_of_preloaded` names it. Call this function before
     any lookup.
     """
+    return _disown(resolver, _find_preloaded(resolver))
+
+
+def disown_exported(resolver: Resolver, *, is_for_hook: bool) -> None:
+    """As `disown_preloaded`, for those of a start's variables that the profile may set, below make or direnv."""
+    layouts = resolver.dotenv.layouts
+    has_reader = is_for_hook or any(name_script_reader(layout, resolver.environment) for layout in layouts)
+    names = _find_preloaded(resolver) if has_reader else set()
+
+    chosen = {name for layout in layouts for file in layout.selected for name in file.lines}
+    chosen.update(resolver.manifest.declarations)
+    parts = {name: set().union(*(collect_dependencies(layout, [name]) for layout in layouts)) for name in names}
+    _disown(resolver, {name for name in names if not chosen.isdisjoint(parts[name]) and not is_restricted(name)})
+
+
+def _find_preloaded(resolver: Resolver) -> set[str]:
     if not resolver.manifest.has_selected_profile or resolver.inheritance.reusable:  # an outer `fw run` has decided
         return set()
-
-    names = {
+    return {
         name
         for layout in resolver.dotenv.layouts
         for file in layout.list_loaded_files()
@@ -35,6 +51,9 @@ def disown_preloaded(resolver: Resolver) -> set[str]:
         for name in _list_equal_names(file)
         if name in resolver.environment and name not in resolver.inheritance.origins
     }
+
+
+def _disown(resolver: Resolver, names: set[str]) -> set[str]:
     if not names:
         return names
     for name in names:
@@ -47,12 +66,10 @@ def disown_preloaded(resolver: Resolver) -> set[str]:
 
 
 def _list_equal_names(file: DotenvFile) -> list[str]:
-    """Return the variables that have what python-dotenv makes of their line."""
-    return [
-        name
-        for name, template in read_templates(file.text).items()
-        if os.environ.get(name) == expand_template(template, os.environ.get)
-    ]
+    """Return the variables that have what python-dotenv makes of their line, or its very text, as make leaves it."""
+    values = {name: expand_template(template, os.environ.get) for name, template in read_templates(file.text).items()}
+    written = {name: line.text for name, line in file.lines.items() if line.form == "value"}
+    return [name for name, value in values.items() if os.environ.get(name, "").rstrip() in (value, written.get(name))]
 
 
 def warn_of_preloaded(resolver: Resolver, names: Iterable[str]) -> None:

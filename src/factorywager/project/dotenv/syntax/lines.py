@@ -7,6 +7,10 @@
 
 A reference may end in `GUARD`; see `guards`.
 
+A *yielding line* is a setting that gives way to a profile. Only a start with the profile sets its variable::
+
+    DB_HOST=${FW_DB_HOST_7F3A9C1E:-localhost}
+
 Every `run` reads the index, so it uses one regular expression.  `formats.dotenv` is the full parser.
 """
 
@@ -20,6 +24,8 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.reference import SCHEME, format_reference
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from factorywager.model import Ref
 
 GUARD_VARIABLE: Final = "FW_RUN"
@@ -35,6 +41,13 @@ _LINE: Final = re.compile(
     r"[ \t]*(?:=|:[ \t])[ \t]*(?P<value>(?(hash)fw://[^\s'\"#]+|"
     r"(?:(?P<quoted>'[^']*'|'(?>\\.|[^'\\])*+'|\"(?>\\.|[^\"\\])*+\"|`[^`]*`)(?!;?+[ \t]*+[^#\r\n])|[^\r\n]*))))",
     re.MULTILINE | re.DOTALL,
+)
+_SINGLE_QUOTED: Final = "__QUOTED"  # in a yielding line's variable, so that the literal gets its quotes back
+# The values that mean the same to a shell, Compose and python-dotenv inside ``${NAME:-…}`` as outside.
+_BARE_VALUE: Final = r"[\w%+,./:=?@-]*"
+_QUOTED_VALUE: Final = r"[\w%+,./:=?@ #&()*;<>\[\]^|-]*"
+_YIELDING: Final = (
+    rf'(")?\$\{{(?P<variable>(?:TURBO_)?FW_\w+_[0-9A-F]{{8}}):-(?P<value>(?(1){_QUOTED_VALUE}|{_BARE_VALUE}))\}}(?(1)")'
 )
 _HEX: Final = frozenset("0123456789ABCDEF")
 
@@ -154,6 +167,32 @@ def make_reference(name: str, *, turbo: bool, shadowed: bool = False, guarded: b
     return f"${{{variable}}}{GUARD if guarded else ''}"
 
 
+def make_yielding(line: DotenvLine, *, turbo: bool) -> str | None:
+    """The value of a yielding line for this literal; ``None`` if a loader could read that differently."""
+    if not re.fullmatch(rf"""{_BARE_VALUE}|"{_QUOTED_VALUE}"|'{_QUOTED_VALUE}'""", line.text):
+        return None
+    stem = line.name + _SINGLE_QUOTED if line.text.startswith("'") else line.name
+    variable = get_reference_variable(make_reference(stem, turbo=turbo))
+    quote = "" if line.text == line.unquoted else '"'
+    return f"{quote}${{{variable}:-{line.unquoted}}}{quote}"
+
+
+def restore_literals(text: str) -> str:
+    """A file's text with the literal in place of each yielding line, also of one that is commented out."""
+
+    def restore(match: re.Match[str]) -> str:
+        quote = "'" if match[1] and match["variable"][:-9].endswith(_SINGLE_QUOTED) else match[1] or ""
+        return quote + match["value"] + quote
+
+    return re.sub(_YIELDING, restore, text)
+
+
+def index_yielding(lines: Iterable[DotenvLine]) -> dict[str, str]:
+    """The variable of each yielding line, by the setting's name."""
+    matches = {line.name: re.fullmatch(_YIELDING, line.text) for line in lines if "FW_" in line.text}
+    return {name: match["variable"] for name, match in matches.items() if match}
+
+
 def renew_references(text: str) -> str:
     """A file's text in which each reference has a new suffix, also where it is commented out."""
     suffixes: dict[str, str] = {}
@@ -174,6 +213,13 @@ def is_reference_variable(name: str) -> bool:
     if name == GUARD_VARIABLE:
         return True
     return name.startswith((_PREFIX, _TURBO_PREFIX)) and name[-9:-8] == "_" and _HEX.issuperset(name[-8:])
+
+
+def list_variables_for(variables: Iterable[str], names: Iterable[str]) -> list[str]:
+    """Those of an environment's variables that carry the value of one of these names to a loader."""
+    stems = {f"{_PREFIX}{name.upper()}" for name in names}
+    carriers = filter(is_reference_variable, variables)
+    return [each for each in carriers if each[:-9].upper().removeprefix("TURBO_").removesuffix(_SINGLE_QUOTED) in stems]
 
 
 def is_turbo_reference(variable: str) -> bool:

@@ -115,16 +115,16 @@ def list_selected_references(pipeline: str, text: str) -> list[str]:
             return []
         if program == "awk" and any(word.startswith("-F") for word in words):  # it may print only the names
             return []
-    return re.findall(r'(?m)^[ \t]*(?:export +)?(\w+)="?\$\{', "\n".join(_select_rows(pipeline, text)))
+    return re.findall(r'(?m)^[ \t]*(?:export +)?(\w+)="?\$\{', "\n".join(select_rows(pipeline, text)))
 
 
 def selects_nothing(pipeline: str, text: str) -> bool:
     """Whether a pipeline has no output for the text of its files."""
-    return not "".join(_select_rows(pipeline, text)).strip()
+    return not "".join(select_rows(pipeline, text)).strip()
 
 
-def _select_rows(pipeline: str, text: str) -> list[str]:
-    """Only grep, sed and awk are taken to drop lines."""
+def select_rows(pipeline: str, text: str) -> list[str]:
+    """Return the rows of a text that a pipeline prints. Only grep, sed and awk are taken to drop lines."""
     rows = [row[:_MAX_ROW_LENGTH] for row in text.splitlines()]
     for program, *words in _split_commands(pipeline):
         with suppress(ValueError, re.error):  # the lines pass a filter that is not understood

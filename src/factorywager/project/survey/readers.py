@@ -29,6 +29,7 @@ from factorywager.project.survey.loaders.text_readers import is_text_reader
 from factorywager.project.survey.loaders.tools import Tool, identify_shell_tool
 from factorywager.project.survey.loaders.uses import Caveat, LoaderUse
 from factorywager.project.survey.packages import read_package
+from factorywager.project.survey.script_loads import only_sources
 from factorywager.project.survey.starts.commands import find_compose_files_with_other_env
 from factorywager.project.survey.starts.compose import read_compose_files
 from factorywager.project.survey.starts.record import BrokenStart
@@ -212,6 +213,21 @@ class RepositorySurvey(Survey):
         mentions = [mention for mention in self.find_mentions(path) if mention.path not in warned]
         mentions = [mention for mention in mentions if not identify_shell_tool(mention.path)]
         return [mention for mention in mentions if is_text_reader(self, mention, has_references=has_references)]
+
+    def find_literal_reader(self, path: str) -> str | None:
+        """A file with which something would not take ``${UNSET:-value}`` for that value."""
+        readers = [reader for reader in self.find_readers(path) if reader.loader in LOADERS]
+        places = [reader.evidence for reader in readers if not LOADERS[reader.loader].expands_defaults]
+        places += self.find_shell_settings(path)  # mise's parser has no defaults
+        places += [use.evidence for use in self._find_uses(path) if use.caveat == OTHER_PROGRAM]
+        places += [start.evidence for start in self.find_broken_starts(path) if not start.needs_loader]
+        places += [mention.path for mention in self.find_exports(path)]
+
+        for mention in self.find_text_readers(path, has_references=True):
+            line = "".join(self.read_text(mention.path).split("\n")[mention.line - 1 : mention.line])
+            if not mention.line or not only_sources(line, path):
+                places.append(mention.path)
+        return next(iter(places), None)
 
     def find_exports(self, path: str) -> list[DotenvMention]:
         """The lines that pass this file, or a part of it, to the shell's ``export`` or to ``env``."""

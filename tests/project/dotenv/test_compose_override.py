@@ -1,0 +1,128 @@
+"""A typed Compose command gives its containers the profile's values, and ``.env`` stays as it is."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from factorywager.errors import ConflictError
+from factorywager.project.dotenv import compose_override
+from harness.conda import install_programs
+from harness.loaders import require_compose
+
+from .checkout import PRODUCTION, Checkout
+
+LOADERS = "dotenv compose compose-env-file"
+FILES = {
+    ".env": "HOST=local\nNOTE=local\nPORT=3000",
+    ".env.production": "HOST=live\nNOTE=\nPORT=80\nONLY=live",
+    "later.env": "HOST=later",
+    "base/common.yaml": "services:\n  base: {image: a, env_file: ../.env}",
+    "compose.yaml": """\
+x-shared: &shared {image: a, env_file: .env}
+services:
+  app: {<<: *shared, ports: ['${PORT}:3000']}
+  own: {<<: *shared, environment: {HOST: db}}
+  later: {image: a, env_file: [.env, later.env]}
+  chosen: {image: a, env_file: ['${FILE:-.env}']}
+  child: {extends: {file: base/common.yaml, service: base}}
+  db: {image: a}""",
+    "compose.override.yaml": "services:\n  added: {image: a, env_file: .env}",
+    "package.json": '{"scripts": {"show": "docker-compose config --format json"}}',
+}
+LIVE = {"HOST": "live", "NOTE": "", "PORT": "3000", "ONLY": "live"}
+EXPECTED = {
+    **dict.fromkeys(("app", "chosen", "child", "added"), LIVE),
+    "own": {**LIVE, "HOST": "db"},
+    "later": {**LIVE, "HOST": "later"},
+    "db": None,
+}
+
+
+@pytest.fixture(params=["2.22", pytest.param("latest", marks=pytest.mark.long)])
+def compose(request):
+    return require_compose() if request.param == "2.22" else install_programs("compose") / "docker-compose"
+
+
+def read_services(program, delivered, argv=None):
+    environment = {"PATH": os.defpath, **delivered.environment}
+    config = subprocess.check_output([program, *(argv or delivered.delivery.argv)[1:]], env=environment)
+    return {name: service.get("environment") for name, service in json.loads(config)["services"].items()}
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("start", "folder"),
+    [
+        ("docker-compose", ""),
+        ("docker-compose -p shop", "base"),
+        ("docker-compose -fcompose.yaml --file=compose.override.yaml", ""),
+        ("COMPOSE_FILE=compose.yaml:compose.override.yaml docker-compose", ""),
+        ("docker-compose --project-directory ..", "base"),
+    ],
+)
+def test_each_service_that_reads_dotenv_gets_the_profile(shop: Checkout, monkeypatch, compose, start, folder) -> None:
+    shop.add(FILES, LOADERS, toml=PRODUCTION)
+    before = (shop.root / ".env").read_text()
+    monkeypatch.chdir(shop.root / folder)
+    delivered = shop.deliver(f"{start} config --format json", profiles="production", may_edit=True)
+    delivered.assert_messages()
+    assert read_services(compose, delivered) == EXPECTED
+    assert (shop.root / ".env").read_text() == before
+
+
+@pytest.mark.external
+def test_a_package_script_that_is_only_compose_gets_the_profile(shop: Checkout, compose) -> None:
+    shop.add(FILES, LOADERS, toml=PRODUCTION)
+    delivered = shop.deliver("npm run show", profiles="production")
+    assert read_services(compose, delivered, ["docker-compose", "config", "--format", "json"]) == EXPECTED
+
+
+@pytest.mark.external
+def test_each_app_s_container_gets_its_own_profile_from_the_root(shop: Checkout, compose) -> None:
+    services = {app: {"image": "a", "env_file": f"{app}/.env"} for app in ("api", "web")}
+    shop.add({"compose.yaml": json.dumps({"services": services})}, members=list(services), toml=PRODUCTION)
+    for app in services:
+        shop.add({".env": "HOST=local", ".env.production": f"HOST={app}"}, LOADERS, folder=app, toml=PRODUCTION)
+    delivered = shop.deliver("docker-compose config --format json", profiles="production")
+    assert read_services(compose, delivered) == {"api": {"HOST": "api"}, "web": {"HOST": "web"}}
+
+
+@pytest.mark.parametrize(
+    ("command", "options"),
+    [
+        ("docker compose up", {"profiles": ""}),
+        ("docker compose down", {}),
+        ("docker compose up", {"excluded": ["HOST", "NOTE", "ONLY"]}),
+        ("docker compose up", {"is_for_run": False}),
+    ],
+)
+def test_any_other_command_stays_as_it_is(shop: Checkout, command: str, options) -> None:
+    shop.add(FILES, LOADERS, toml=PRODUCTION)
+    assert shop.deliver(command, **{"profiles": "production", **options}).delivery.argv == command.split()
+
+
+def test_the_added_file_has_no_value(shop: Checkout) -> None:
+    shop.add({**FILES, ".env.production": "KEY=made-up-secret # comment"}, LOADERS)
+    argv = shop.deliver("docker compose up", profiles="production").delivery.argv
+    with open(argv[-2], encoding="utf-8") as file:
+        text = file.read()
+    assert "KEY=${FW_KEY_" in text
+    assert "made-up" not in text
+
+
+def test_a_service_with_its_own_copy_gets_the_settings_and_no_further_secret(shop: Checkout) -> None:
+    compose = "services:\n  app: {image: a, volumes: ['.:/app'], environment: [KEY]}"
+    production = "HOST=live\nKEY=a # comment\nOTHER=b # comment"
+    shop.add({".env": "HOST=local", ".env.production": production, "compose.yaml": compose}, "dotenv")
+    assert list(shop.deliver("docker compose up", profiles="production").delivery.carriers.values()) == ["HOST"]
+
+
+def test_compose_is_refused_if_the_file_cannot_be_written(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(compose_override, "cache_directory", lambda: str(shop.root / "later.env"))
+    shop.add(FILES, LOADERS, toml=PRODUCTION)
+    with pytest.raises(ConflictError, match="app container would not get the profile's HOST"):
+        shop.deliver("docker compose up", profiles="production")
