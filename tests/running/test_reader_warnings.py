@@ -24,7 +24,7 @@ def shop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Checkout:
 
 
 def open_resolver(shop: Checkout, loader: str, caller: str) -> Resolver:
-    shop.add({".env": _FILE}, loader)
+    shop.add({".env": _FILE, "Makefile": "URL = db://$(KEY)"}, loader)
     return shop.open(dict(word.split("=") for word in caller.split()))
 
 
@@ -50,7 +50,7 @@ def test_empty_variable_is_warned_of_if_it_is_unclear_whether_the_caller_or_dote
         ("shell", f"{_READ} TOKEN=mine TURBO_FW_LOADED=KEY", "bash", []),
         ("shell", "KEY=mine", "bash", []),
         (PYTHON, _READ, "bash", []),
-        ("make", f"{_READ} MAKELEVEL=1 VSCODE_PID=1", "make", ["KEY TOKEN"]),
+        ("make", f"{_READ} MAKELEVEL=1 VSCODE_PID=1", "make", ["KEY"]),
         *(("shell", f"{_READ} {name}=1", "bash", []) for name in ("UV_ENV_FILE", "VSCODE_PID", "PYCHARM_HOSTED")),
         *(("shell", _READ, outer, []) for outer in ("node --env-file=.env", "python debugpy/launcher")),
     ],

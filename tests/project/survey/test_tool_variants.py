@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from factorywager.errors import ConflictError
+from factorywager.project.dotenv.delivery.deliver import open_router
 from factorywager.project.dotenv.editing.linking import plan_links
+from factorywager.project.dotenv.request import DeliveryRequest
 from harness.command_line import CommandLine
 
 from ..dotenv.checkout import COMMENT, TEST_FILE, Checkout
@@ -25,8 +27,8 @@ def test_only_foreman_gets_a_reference_later(shop: Checkout, files: dict[str, st
     shop.add({**COMMENT, ".env.test": "KEY=test\nNEW=test", **files}, "foreman", declare={"NEW": "required = false"})
     resolver = shop.open()
     [layout] = resolver.dotenv.layouts
-    delivered = shop.deliver("make dev")
-    assert delivered.delivery.router.needs_reference(layout, "KEY", "dev") == takes_references
+    router = open_router(resolver, DeliveryRequest({}, pytest.fail, argv=["make", "dev"]))
+    assert router.needs_reference(layout, "KEY", "dev") == takes_references
 
     [(change, _)] = plan_links(layout, resolver.manifest, layout.imported, {"NEW": "new"}, (), replaces_samples=False)
     assert (b"NEW=${FW_" in change.after) == takes_references
@@ -42,7 +44,7 @@ def test_run_warns_of_a_reference_that_honcho_passes_on_as_text(shop: Checkout) 
         shop.deliver("honcho start")
 
 
-def test_honcho_is_refused_only_if_it_would_replace_a_profiles_secret(shop: Checkout) -> None:
+def test_honcho_is_refused_only_if_it_would_replace_a_profiles_value(shop: Checkout) -> None:
     files = {".env": "KEY=dev\nPORT=3000", ".env.staging": "KEY=live # comment\nPORT=80", "requirements.txt": "honcho"}
     shop.add(files, "foreman")
     for command in ("honcho start", "honcho run python app.py"):
@@ -50,7 +52,8 @@ def test_honcho_is_refused_only_if_it_would_replace_a_profiles_secret(shop: Chec
             shop.deliver(command, profiles="staging")
     for command in ("honcho start -e other.env", "honcho run ruff check", "make dev"):
         assert shop.deliver(command, profiles="staging").variables["KEY"] == "live"
-    assert "takes PORT from .env" in str(shop.deliver("honcho start", profiles="staging", excluded=["KEY"]).messages)
+    with pytest.raises(ConflictError, match=r"Honcho would get PORT from \.env"):
+        shop.deliver("honcho start", profiles="staging", excluded=["KEY"])
 
     shop.write({"settings.py": "load('.env.staging')"})
     assert shop.deliver("honcho start", profiles="staging").variables["KEY"] == "live"

@@ -174,7 +174,7 @@ def test_the_real_loaders_read_a_yielding_line_as_its_literal_or_the_profile_s_v
 ) -> None:
     names = [f"V{number}" for number in range(len(LITERALS))]
     wanted = 'it\'s a $HOME & "more" }'
-    services = json.dumps({"services": {"app": {"image": "a", "env_file": ".env"}}})
+    services = "services:\n  app:\n    image: a\n    env_file: .env"
     shop.add({".env": "", "compose.yaml": services}, OVERRIDE, declare=dict.fromkeys(names, ""), toml=PRODUCTION)
     original = "".join(f"{name}={text}{newline}" for name, text in zip(names, LITERALS, strict=True)).encode()
     (shop.root / ".env").write_bytes(original)
