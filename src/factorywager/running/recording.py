@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING
 
 from factorywager.model.reference import SCHEME
-from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE
+from factorywager.model.settings import DELIVERED_VARIABLE, DROPPED_VARIABLE, HOOK_STATE
 from factorywager.project.nested_runs.delivery_record import (
     EXTENDED_VARIABLES,
     KIND_DECLARED,
@@ -34,7 +34,7 @@ class OriginTracker:
         self._service = "" if project is None else project.manifest.service
         self._declared = declared
         self._inherited = None
-        if DELIVERED_VARIABLE in os.environ or HOOK_STATE in os.environ:
+        if any(name in os.environ for name in (DELIVERED_VARIABLE, HOOK_STATE, DROPPED_VARIABLE)):
             from factorywager.project.nested_runs.inheritance import InheritedEnvironment
 
             self._inherited = InheritedEnvironment(os.environ, project, settings)

@@ -52,17 +52,19 @@ def test_may_use_env_file_detects_commands_that_may_start_compose(
 
 @pytest.mark.external
 def test_fw_run_warns_of_compose_env_file_only_if_the_command_may_start_compose(command: CommandLine) -> None:
-    import_files(command, {**FILES, **COMPOSE, "app.py": "import dotenv\ndotenv.load_dotenv()\n"}, *FILES)
+    import_files(command, {**FILES, **COMPOSE, **DJANGO}, *FILES)
     done = command.fw("run", *PRODUCTION, "--", "printenv", "DEBUG")
     assert (done.out, done.err) == (b"0\n", "")
-    assert "takes DEBUG from .env" in command.fw("run", *PRODUCTION, "--", "sh", "-c", ":").err
+    assert (
+        "takes DEBUG from .env" in command.fw("run", *PRODUCTION, "--", "sh", "-c", ": /usr/bin/docker compose up").err
+    )
 
 
 @pytest.mark.external
 def test_fw_run_warns_of_a_missed_profile_setting_until_compose_uses_the_profiles_file(command):
     overlay = {"compose.production.yaml": "services:\n  app:\n    environment: [DEBUG]\n"}
-    import_files(command, {**FILES, **COMPOSE, **overlay}, *FILES)
-    start = ("run", *PRODUCTION, "--", "echo", "docker", "compose")
+    import_files(command, {**FILES, **COMPOSE, **DJANGO, **overlay}, *FILES)
+    start = ("run", *PRODUCTION, "--", "echo", "/usr/bin/docker", "compose")
     assert "env_file takes DEBUG from .env" in command.fw(*start, "up").err
     assert command.fw(*start, "-f", "compose.yaml", "-f", *overlay).err == ""
 
@@ -81,9 +83,10 @@ def test_is_passed_by_compose_reads_each_file_given_with_the_f_option(
 
 
 def test_check_does_not_suggest_fw_export_if_the_app_misses_a_profiles_setting(command: CommandLine) -> None:
-    import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
-    warnings = command.fw("check", *PRODUCTION).err
-    assert "takes DEBUG from .env, not from production; read" in warnings
+    files = {**FILES, ".env.production": f"API_TOKEN={OTHER}\nDEBUG=\n"}
+    import_files(command, {**files, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
+    warnings = command.fw("check", *PRODUCTION, status=12).err
+    assert "dotenv_values in app.py takes DEBUG from .env, not from production" in warnings
     assert "fw export" not in warnings
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 
 import pytest
@@ -212,8 +213,9 @@ def test_the_root_of_a_monorepo_passes_the_profile_to_its_apps(command: CommandL
     assert got == {
         find_reference(command, "api/.env", "STRIPE_KEY"): OTHER,
         find_reference(command, "web/.env", "STRIPE_KEY"): SECRET,
+        re.findall(r"FW_PORT_\w+", (command.directory / "api/.env").read_text())[0]: "80",
     }
-    assert "PORT: run the command in api" in command.fw(f"run --profile {BOTH} -- true").err
+    assert "PORT" not in command.fw(f"run --profile {BOTH} -- true").err
 
 
 def test_the_secret_of_the_only_app_is_a_plain_variable_at_the_root(command: CommandLine) -> None:

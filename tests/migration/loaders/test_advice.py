@@ -67,7 +67,7 @@ def test_the_advised_command_gives_php_s_builtin_server_the_secret(command: Comm
 
 
 @pytest.mark.parametrize("form", ["[DEBUG]", "\n      - DEBUG", "\n      DEBUG:", "\n      DEBUG: ${DEBUG}"])
-def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(command: CommandLine, form: str) -> None:
+def test_compose_gets_a_profile_s_setting_with_or_without_an_environment_entry(command: CommandLine, form: str) -> None:
     service = f"{SERVICE}    env_file: .env\n"
     files = {".env": FILES[".env"] + "DEBUG=1\n", ".env.production": "API_TOKEN=k3Jd8sLq0Zx7Vb2\nDEBUG=0\n"}
     project = Project(command, {**FILES, **files, "compose.yaml": service}, MOVED)
@@ -78,10 +78,7 @@ def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(com
         done = command.fw("run", *options, "--", *words, env=build_environment())
         return done.json()["services"]["app"]["environment"]["DEBUG"], done.err
 
-    value, warning = start("--profile", "production")
-    assert value == "1"
-    assert "in the service's `environment`" in warning
-    assert "fw export" not in warning
+    assert [start("--profile", "production")[0], start()] == ["0", ("1", "")]
     (project.root / "compose.yaml").write_text(f"{service}    environment: {form}\n")
     assert [start("--profile", "production"), start()] == [("0", ""), ("1", "")]
     assert "warning" not in command.fw("check --profile production").err

@@ -78,8 +78,12 @@ def test_fw_run_with_a_profile_warns_of_values_that_the_loader_takes_from_the_ba
 ) -> None:
     project, development, production = import_plaintext(command, loader)
     assert project.read(APPS[loader].probe, through_fw=True) == development
+    run_probe(command, loader)  # which says that it has made lines yield
     got, warnings = run_probe(command, loader)
     assert got["DB_PASSWORD"] == production["DB_PASSWORD"]
     differing = {name for name in PRODUCTION if got[name] != production[name]}
     assert {name for name in PRODUCTION if name in warnings} == differing
-    assert run_probe(command, loader, *NESTED_RUN)[0] == got
+
+    # Compose is started by its path here, so that only a typed command can be given the profile.
+    nested, warnings = run_probe(command, loader, *NESTED_RUN)
+    assert nested == got or (loader == "compose-env-file" and "through the inherited PATH" in warnings)

@@ -1,4 +1,4 @@
-"""A typed Compose command gives its containers the profile's values, and ``.env`` stays as it is."""
+"""A Compose command gives its containers the profile's values, and ``.env`` stays as it is."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import pytest
 
 from factorywager.errors import ConflictError
 from factorywager.project.dotenv import compose_override
+from factorywager.project.dotenv.preload import COMPOSE_SHIMS_VARIABLE
 from harness.conda import install_programs
 from harness.loaders import require_compose
 
@@ -31,11 +32,11 @@ services:
   child: {extends: {file: base/common.yaml, service: base}}
   db: {image: a}""",
     "compose.override.yaml": "services:\n  added: {image: a, env_file: .env}",
-    "package.json": '{"scripts": {"show": "docker-compose config --format json"}}',
 }
-LIVE = {"HOST": "live", "NOTE": "", "PORT": "3000", "ONLY": "live"}
+LIVE = {"HOST": "live", "NOTE": "", "PORT": "80", "ONLY": "live"}
 EXPECTED = {
-    **dict.fromkeys(("app", "chosen", "child", "added"), LIVE),
+    **dict.fromkeys(("chosen", "child", "added"), LIVE),
+    "app": {**LIVE, "PORT": "3000"},
     "own": {**LIVE, "HOST": "db"},
     "later": {**LIVE, "HOST": "later"},
     "db": None,
@@ -47,9 +48,12 @@ def compose(request):
     return require_compose() if request.param == "2.22" else install_programs("compose") / "docker-compose"
 
 
-def read_services(program, delivered, argv=None):
+def read_services(program, delivered):
     environment = {"PATH": os.defpath, **delivered.environment}
-    config = subprocess.check_output([program, *(argv or delivered.delivery.argv)[1:]], env=environment)
+    return list_environments(subprocess.check_output([program, *delivered.delivery.argv[1:]], env=environment))
+
+
+def list_environments(config):
     return {name: service.get("environment") for name, service in json.loads(config)["services"].items()}
 
 
@@ -75,10 +79,31 @@ def test_each_service_that_reads_dotenv_gets_the_profile(shop: Checkout, monkeyp
 
 
 @pytest.mark.external
-def test_a_package_script_that_is_only_compose_gets_the_profile(shop: Checkout, compose) -> None:
-    shop.add(FILES, LOADERS, toml=PRODUCTION)
-    delivered = shop.deliver("npm run show", profiles="production")
-    assert read_services(compose, delivered, ["docker-compose", "config", "--format", "json"]) == EXPECTED
+@pytest.mark.posix("a shell")
+@pytest.mark.parametrize(
+    ("script", "is_warned"),
+    [
+        ("docker-compose", False),
+        ("cd base; docker-compose -f ../compose.yaml -f ../compose.override.yaml", False),
+        ("docker-compose -f including.yaml", True),
+    ],
+)
+def test_compose_gets_the_profile_below_a_script(shop: Checkout, compose, script: str, is_warned: bool) -> None:
+    files = {
+        "up.sh": f"! command -v podman-compose && {script} config --format json",
+        "including.yaml": "include: [a.yaml]",
+    }
+    shop.add(FILES | files | {"a.yaml": "services: {app: {image: a, env_file: .env}}"}, LOADERS, toml=PRODUCTION)
+    (shop.root / "bin").mkdir()
+    (shop.root / "bin/docker-compose").symlink_to(compose)
+    delivered = shop.deliver(f"PATH={shop.root}/bin /bin/sh up.sh", profiles="production")
+    delivered.assert_messages()
+
+    variables = delivered.environment
+    variables |= {"PATH": f"{variables[COMPOSE_SHIMS_VARIABLE]}:{variables['PATH']}", "HOME": os.environ["HOME"]}
+    done = subprocess.run(["/bin/sh", "up.sh"], env=variables, capture_output=True, check=True)
+    assert (b"warning: a container may take settings from .env" in done.stderr) == is_warned
+    assert is_warned or list_environments(done.stdout) == EXPECTED
 
 
 @pytest.mark.external
@@ -96,7 +121,7 @@ def test_each_app_s_container_gets_its_own_profile_from_the_root(shop: Checkout,
     [
         ("docker compose up", {"profiles": ""}),
         ("docker compose down", {}),
-        ("docker compose up", {"excluded": ["HOST", "NOTE", "ONLY"]}),
+        ("docker compose up", {"excluded": ["HOST", "NOTE", "ONLY", "PORT"]}),
         ("docker compose up", {"is_for_run": False}),
     ],
 )
@@ -110,7 +135,7 @@ def test_the_added_file_has_no_value(shop: Checkout) -> None:
     argv = shop.deliver("docker compose up", profiles="production").delivery.argv
     with open(argv[-2], encoding="utf-8") as file:
         text = file.read()
-    assert "KEY=${FW_KEY_" in text
+    assert "KEY=${TURBO_FW_KEY_" in text
     assert "made-up" not in text
 
 
@@ -118,11 +143,13 @@ def test_a_service_with_its_own_copy_gets_the_settings_and_no_further_secret(sho
     compose = "services:\n  app: {image: a, volumes: ['.:/app'], environment: [KEY]}"
     production = "HOST=live\nKEY=a # comment\nOTHER=b # comment"
     shop.add({".env": "HOST=local", ".env.production": production, "compose.yaml": compose}, "dotenv")
-    assert list(shop.deliver("docker compose up", profiles="production").delivery.carriers.values()) == ["HOST"]
+    with open(shop.deliver("docker compose up", profiles="production").delivery.argv[-2], encoding="utf-8") as file:
+        [entry] = json.load(file)["services"]["app"]["environment"]
+    assert entry.startswith("HOST=")
 
 
 def test_compose_is_refused_if_the_file_cannot_be_written(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(compose_override, "cache_directory", lambda: str(shop.root / "later.env"))
     shop.add(FILES, LOADERS, toml=PRODUCTION)
-    with pytest.raises(ConflictError, match="app container would not get the profile's HOST"):
+    with pytest.raises(ConflictError, match="app container would not get the profile's ONLY, HOST"):
         shop.deliver("docker compose up", profiles="production")

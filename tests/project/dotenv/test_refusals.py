@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 
 import pytest
 
@@ -21,7 +22,8 @@ services:
   proxy: {image: a, depends_on: {app: {condition: service_started}}}
   listing: {image: a, env_file: .env, environment: [DEBUG]}
   later: {image: a, env_file: [.env, later.env]}""",
-    "Makefile": "up:\n\tdocker compose up",
+    "Makefile": "up:\n\t/usr/bin/docker compose up",
+    "sudo.sh": "sudo -E docker compose up",
     "later.env": "DEBUG=own",
     "compose.including.yaml": "include: [compose.yaml]",
     "package.json": """{"scripts": {
@@ -46,17 +48,14 @@ def _judge(shop: Checkout, command: str, **options: object) -> str:
     [
         ("docker compose up", SILENT),
         ("docker compose down", SILENT),
-        ("npm start", SILENT),
+        ("npm start", REFUSED),
         ("git commit -m compose", SILENT),
         ("npm run lint", SILENT),
         ("uv run python -m ruff check", SILENT),
-        ("DEBUG=mine make up", SILENT),
-        ("npm run chosen", REFUSED),
+        ("DEBUG=mine sh sudo.sh", SILENT),
         ("docker compose -f compose.including.yaml up", WARNED),
-        ("npm run up -w api", WARNED),
+        ("sh sudo.sh", WARNED),
         ("npm run prepared", WARNED),
-        ("npm run own", WARNED),
-        ("make up", WARNED),
     ],
 )
 def test_compose_is_doubted_only_where_it_cannot_be_given_the_profile(
@@ -66,9 +65,9 @@ def test_compose_is_doubted_only_where_it_cannot_be_given_the_profile(
     assert _judge(shop, command) == expected
 
 
-def test_a_script_with_its_own_compose_file_is_told_the_command_that_works(shop: Checkout) -> None:
+def test_a_package_script_that_cannot_be_served_is_told_the_command_that_works(shop: Checkout) -> None:
     shop.add(_FILES | _COMPOSE, "compose-env-file dotenv", toml=PRODUCTION)
-    with pytest.raises(ConflictError, match="app container would not get the profile's DEBUG") as caught:
+    with pytest.raises(ConflictError, match="a container would get DEBUG from") as caught:
         shop.deliver("npm run chosen", profiles="production")
     assert _judge(shop, str(caught.value.hint).split("`")[-2]) == SILENT
 
@@ -97,11 +96,11 @@ def test_a_line_that_passes_its_own_variable_on_is_no_conflict(
     assert _judge(shop, "make up") == expected
 
 
-@pytest.mark.parametrize(("others", "hint"), [("python-dotenv", "NAME:-VALUE"), ("dotenv", "`environment`")])
+@pytest.mark.parametrize(("others", "hint"), [("python-dotenv", "NAME:-VALUE"), ("dotenv", "the inherited PATH")])
 def test_a_default_is_suggested_only_if_every_loader_expands_it(shop: Checkout, others: str, hint: str) -> None:
     shop.add(_FILES | _COMPOSE, f"compose-env-file {others}", toml=PRODUCTION)
     delivered = shop.deliver("make up", profiles="production")
-    delivered.assert_messages(f"warning: *started by Makefile, package.json, takes DEBUG from .env*{hint}")
+    delivered.assert_messages(f"warning: *started by Makefile, * takes DEBUG from .env*{hint}")
 
 
 @pytest.mark.parametrize(
@@ -173,13 +172,18 @@ def test_honcho_is_refused_until_it_is_given_the_profile_s_file(shop: Checkout, 
         ("dotenv", {"start.sh": '[ -n "$A" ] && export $(cat .env)'}, True),
         ("dotenv compose-env-file", _COMPOSE, True),
         ("dotenv compose-env-file", {"compose.yaml": _COMPOSE["compose.yaml"]}, False),
+        (
+            "dotenv compose-env-file",
+            {"compose.yaml": _COMPOSE["compose.yaml"], "up.sh": "docker compose up"},
+            os.name == "nt",
+        ),
         ("dotenv shell", {".envrc": "dotenv"}, False),
         ("make", {"Makefile": "include .env\nDEBUG = own"}, False),
     ],
 )
 def test_a_check_fails_while_a_reader_takes_a_line(shop: Checkout, loaders: str, files, fails: bool) -> None:
     shop.add(_FILES | files, loaders, toml=PRODUCTION)
-    assert (_judge(shop, "", fails_on_left_lines=True) == REFUSED) == fails
+    assert (_judge(shop, "", is_dry_run=True, fails_on_left_lines=True) == REFUSED) == fails
 
 
 @pytest.mark.parametrize(

@@ -167,7 +167,9 @@ def test_a_doubt_names_every_script_that_has_to_change(shop: Checkout) -> None:
     files = {"Makefile": "serve:\n\t@. ./.env; ./app", "bin/dev": "#!/bin/sh\n. ./.env"}
     shop.add(_FILES | files, "dotenv", toml=PRODUCTION)
     delivered = shop.deliver("make serve", profiles="production")
-    delivered.assert_messages("warning: Makefile, bin?dev takes DB_HOST from .env, not from production; *double each $")
+    delivered.assert_messages(
+        "warning: each of Makefile, bin?dev takes DB_HOST from .env, not from production; *double each $"
+    )
 
 
 def test_a_script_beside_another_dotenv_file_is_not_refused(shop: Checkout) -> None:

@@ -31,7 +31,7 @@ def restore_for_import(session: Session, paths: Sequence[str]) -> None:
         with suppress(FactoryWagerError):  # there is no project yet, or the import reports it
             project = current.load_project(session, ())
             with closing(current.create_resolver(session, project)) as resolver:
-                files += [file for layout in _list_layouts(resolver) for file in layout.imported]
+                files += [file for layout in _list_layouts(resolver) for file in layout.base_files]
         for file in files:
             if file.yielding:
                 session.run(edit_file(file, remove_variables))

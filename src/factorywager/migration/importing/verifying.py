@@ -188,7 +188,9 @@ def _simulate_delivery(
             with suppress(NotFoundError):  # it was missing before the import, too
                 resolver.require({name: required[name] for name in required if name in checkable}, is_for_run=False)
 
-        own = {name: each for name, each in outcomes.items() if each.value is None or name not in parent_variables}
+        own = {
+            name: outcomes[name] for name in outcomes if outcomes[name].value is None or name not in parent_variables
+        }
         try:
             delivery = yield from deliver(resolver, request, own, require=require)
         finally:

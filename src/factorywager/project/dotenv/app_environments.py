@@ -7,11 +7,13 @@ Turborepo passes these variables on, because they begin with ``TURBO_``. ``enter
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, TypeAlias
 
 from factorywager.model.paths import make_relative_path
-from factorywager.model.settings import APPS_VARIABLE, ENTERED_APP_VARIABLE
+from factorywager.model.settings import APPS_VARIABLE, DROPPED_VARIABLE, ENTERED_APP_VARIABLE
+
+from .preload import SETTING_VARIABLES
 
 AppValues: TypeAlias = Mapping[str, str | None]  # ``None`` removes the root's value, so that the app's loader decides
 
@@ -44,6 +46,21 @@ def enable_apps(root: str, count: int) -> dict[str, str]:
 def list_app_variables(environment: Mapping[str, str]) -> list[str]:
     """Return those of an environment's variables that `encode_apps` and `enable_apps` set."""
     return [name for name in environment if name == APPS_VARIABLE or name.startswith(name_app_variable(""))]
+
+
+def encode_dropped(settings: Mapping[str, str], carriers: Iterable[str]) -> str:
+    """Return `DROPPED_VARIABLE`: the settings that a task gets back, and the names of the profile's carriers."""
+    return json.dumps([settings, list(carriers)])
+
+
+def list_restored_names(environment: Mapping[str, str]) -> list[str]:
+    """Return the variables of a task that have an outer run's profile. Turborepo has dropped that run's record."""
+    try:
+        settings, carriers = json.loads(environment[DROPPED_VARIABLE])
+        restored = [name for name, value in settings.items() if environment.get(name) == value]
+    except ValueError, TypeError, AttributeError:  # a script has changed the variable
+        return []
+    return [name for name in (*restored, *carriers, *SETTING_VARIABLES) if name in environment]
 
 
 def list_entered_names(environment: Mapping[str, str]) -> list[str]:

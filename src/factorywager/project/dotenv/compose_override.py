@@ -1,4 +1,4 @@
-"""Pass a profile's variables to the containers of a typed Compose command, which would take them from ``.env``.
+"""Pass a profile's variables to the containers of a Compose command, which would take them from ``.env``.
 
 ``env_file`` ignores the environment, but an entry under ``environment`` wins over it. So the command gets one more
 Compose file, which has such entries for each service. That file has no value, and none of the user's changes.
@@ -9,27 +9,29 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cache
+from typing import Final
 
-from factorywager.errors import CorruptError, FactoryWagerError
+from factorywager.errors import ConflictError, CorruptError, FactoryWagerError
 from factorywager.formats.compose import DEFAULT_FILES, ComposeService, list_values, parse_services
 from factorywager.model.digests import blake2b
 from factorywager.model.home import cache_directory
+from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import identify_path
+from factorywager.model.plurals import join_first
+from factorywager.project.manifest.compiled import DotenvTable
 from factorywager.project.survey.files import list_parents, read_text
+from factorywager.project.survey.scripts.compose_command import ComposeCommand, parse_compose_command
 from factorywager.system.files.private import make_private_directory
 from factorywager.system.files.writing import write_atomically
 
 from .compose import has_own_copy
-
-if TYPE_CHECKING:
-    from factorywager.project.survey.scripts.compose_command import ComposeCommand
-
-    from .layout import DotenvLayout
+from .layout import DotenvLayout
 
 # The other subcommands create no container, and show no variable.
-SUBCOMMANDS: Final = ("up", "run", "create", "watch", "scale", "config", "convert")
+_SUBCOMMANDS: Final = ("up", "run", "create", "watch", "scale", "config", "convert")
 
 _MAX_DEPTH: Final = 20  # services that extend each other
 _VARIABLE: Final = r"\$(?:(\w+)|\{(\w+)(?::?-([^${}]*))?\})"
@@ -39,58 +41,106 @@ class UncertainError(Exception):
     """Only Compose itself could tell which services there are."""
 
 
-class ComposeProject:
+class ContainerValues(NamedTuple):
+    """What the containers must get in place of one folder's lines.
+
+    Attributes:
+        paths: the real paths of its base files.
+        declared: the variables that its manifest declares.
+        carriers: by name, the variable of the environment that has the value.
+    """
+
+    paths: Sequence[str]
+    declared: Sequence[str]
+    carriers: Mapping[str, str]
+
+
+def add_override(
+    argv: Sequence[str], words: Sequence[str], wanted: Sequence[ContainerValues], environment: Mapping[str, str]
+) -> list[str]:
+    """Return a command with the file that its containers need, if it is Compose and they need one.
+
+    Args:
+        words: the command from its program on.
+        wanted: the strongest first.
+
+    Raises:
+        UncertainError: see there.
+        ConflictError: the file cannot be written.
+    """
+    command = parse_compose_command(words)
+    if command is None or not wanted or "".join(command.rest[:1]) not in _SUBCOMMANDS:
+        return list(argv)
+    project = _ComposeProject(command, environment)
+    missed: dict[str, dict[str, str]] = {}
+    for values in reversed(wanted):
+        for service, definitions in project.services.items():
+            for name in project.list_missed(definitions, values):
+                missed.setdefault(service, {})[name] = values.carriers[name]
+    if not missed:
+        return list(argv)
+
+    paths = [*(() if "-f" in command.options else project.paths), _write_override(missed)]
+    options = [word for path in paths for word in ("-f", path)]
+    return [*argv[: -len(command.rest)], *options, *command.rest]
+
+
+class _ComposeProject:
     """The services of the files that one command reads.
 
     Attributes:
         paths: those files, in the order in which Compose merges them.
-
-    Raises:
-        UncertainError: see there.
+        services: each one's definitions, in that order.
     """
 
-    def __init__(self, layout: DotenvLayout, command: ComposeCommand, environment: Mapping[str, str]) -> None:
-        self._layout = layout
-        self._base_paths = [file.real_path for file in layout.imported if file.mode is None]
+    def __init__(self, command: ComposeCommand, environment: Mapping[str, str]) -> None:
+        self._read_file = cache(DotenvLayout(DotenvTable(""), "").read_file)
         folder = os.path.abspath(command.options.get("--project-directory", [os.curdir])[-1])
 
         # Compose takes its own variables from .env too.
         env_files = command.options.get("--env-file") or [os.path.join(folder, ".env")]
-        lines = [line for file in filter(None, map(layout.read_file, env_files)) for line in file.lines.values()]
+        lines = [line for file in filter(None, map(self._read_file, env_files)) for line in file.lines.values()]
         self._variables = {line.name: line.unquoted for line in lines} | dict(environment)
-        self.separator = self._variables.get("COMPOSE_PATH_SEPARATOR") or os.pathsep
+        separator = self._variables.get("COMPOSE_PATH_SEPARATOR") or os.pathsep
 
-        listed = list(filter(None, self._variables.get("COMPOSE_FILE", "").split(self.separator)))
+        listed = list(filter(None, self._variables.get("COMPOSE_FILE", "").split(separator)))
         self.paths = list(map(os.path.abspath, command.options.get("-f") or listed)) or _find_default_files(folder)
 
         # The paths in every file are relative to the project's folder.
         origin = os.path.join(folder, "-") if "--project-directory" in command.options else self.paths[0]
-        self._services: dict[str, list[ComposeService]] = {}
+        self.services: dict[str, list[ComposeService]] = {}
         for path in self.paths:
             for service in _parse_file(path, origin):
-                self._services.setdefault(service.name, []).extend(_follow_extends(service, path, _MAX_DEPTH))
+                self.services.setdefault(service.name, []).extend(_follow_extends(service, path, _MAX_DEPTH))
 
-    def list_missed(self, names: Collection[str]) -> dict[str, list[str]]:
-        """Return, by service, those of the variables that it would take from a base file, or go without."""
-        missed = {name: self._list_missed(definitions, names) for name, definitions in self._services.items()}
-        return {service: variables for service, variables in missed.items() if variables}
-
-    def _list_missed(self, definitions: Sequence[ComposeService], names: Collection[str]) -> list[str]:
-        listed = {name for service in definitions for name in service.list_variables()}
+    def list_missed(self, definitions: Sequence[ComposeService], values: ContainerValues) -> list[str]:
+        """Return those of the variables that a service would take from a base file, or go without."""
         paths = [path for service in definitions for path in self._list_env_files(service)]
+        own = {name for service in definitions for name in service.list_variables()}
 
-        # A service that lists secrets may load its own copy of the file for the rest.
-        lists_secrets = not listed.isdisjoint(self._layout.table.variables)
-        is_reader = lists_secrets and any(has_own_copy(service, self._base_paths) for service in definitions)
-        if set(paths).isdisjoint(self._base_paths):
-            names = [name for name in names if is_reader and name not in self._layout.table.variables]
+        # An inner `fw run` may have withheld a value.
+        names = [name for name, carrier in values.carriers.items() if carrier in self._variables]
+        if set(paths).isdisjoint(values.paths):
+            # A service that lists secrets may load its own copy of the file for the rest.
+            lists_secrets = not own.isdisjoint(values.declared)
+            if not lists_secrets or not any(has_own_copy(service, values.paths) for service in definitions):
+                return []
+            own.update(values.declared)
 
-        # The last file with a line decides.
-        is_from_base = dict.fromkeys(names, True)
-        for file in filter(None, map(self._layout.read_file, paths)):
-            assigned = [name for name, line in file.lines.items() if line.form != "comment"]
-            is_from_base |= dict.fromkeys(assigned, file.real_path in self._base_paths)
-        return [name for name in names if is_from_base[name] and name not in listed]
+        own |= self._list_kept_lines(definitions, paths, values.paths)
+        return [name for name in names if name not in own]
+
+    def _list_kept_lines(
+        self, definitions: Sequence[ComposeService], paths: Sequence[str], base_paths: Sequence[str]
+    ) -> set[str]:
+        """Return the variables that a service takes from a later file, or that are the ports on which it listens."""
+        fixed_ports = {name: port for service in definitions for name, port in service.map_fixed_ports().items()}
+        is_kept = {}
+        for file in filter(None, map(self._read_file, paths)):  # the last line decides
+            for name, line in file.lines.items():
+                if line.form != "comment":
+                    is_kept[name] = file.real_path not in base_paths or fixed_ports.get(name) == line.unquoted
+        return set(filter(is_kept.get, is_kept))
 
     def _list_env_files(self, service: ComposeService) -> Iterator[str]:
         for entry in list_values(service.definition, "env_file"):
@@ -140,26 +190,24 @@ def _follow_extends(service: ComposeService, path: str, depth: int) -> list[Comp
     return [*_follow_extends(parents[0], path, depth - 1), service]
 
 
-def write_override(missed: Mapping[str, Mapping[str, str]]) -> str | None:
-    """Return the path of a Compose file that lists these variables; ``None`` if it cannot be written.
+def _write_override(missed: Mapping[str, Mapping[str, str]]) -> str:
+    """Return the path of a Compose file that gives each service these variables, from their carriers.
 
     It stays in the cache, because Compose records it in the containers' labels.
-
-    Args:
-        missed: by service and name, the variable of the environment that has the value.
     """
     services = {
-        service: {"environment": [f"{name}=${{{variable}}}" for name, variable in variables.items()]}
-        for service, variables in missed.items()
+        service: {"environment": [f"{name}=${{{carrier}}}" for name, carrier in carriers.items()]}
+        for service, carriers in missed.items()
     }
     contents = json.dumps({"services": services}).encode()
-    cache = cache_directory()
-    if cache is None:
-        return None
-    path = os.path.join(cache, "compose", f"{blake2b(contents, digest_size=8).hexdigest()}.yaml")
-    try:
-        make_private_directory(os.path.dirname(path))
-        write_atomically(path, contents, 0o600)
-    except FactoryWagerError:
-        return None
-    return path
+    with suppress(FactoryWagerError):
+        if directory := cache_directory():
+            path = os.path.join(directory, "compose", f"{blake2b(contents, digest_size=8).hexdigest()}.yaml")
+            make_private_directory(os.path.dirname(path))
+            write_atomically(path, contents, 0o600)
+            return path
+    service, carriers = next(iter(missed.items()))
+    raise ConflictError(
+        f"the {service} container would not get the profile's {join_first(list(carriers))}",
+        hint="make your cache directory writable, or set XDG_CACHE_HOME to one that is",
+    )

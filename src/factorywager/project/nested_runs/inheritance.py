@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.flow import Deadline
 from factorywager.model import Secret
 from factorywager.model.msys import build_msys_exclusions
-from factorywager.model.settings import ENTERED_APP_VARIABLE, HOOK_STATE, PROFILE, STORE, Settings
+from factorywager.model.settings import DROPPED_VARIABLE, ENTERED_APP_VARIABLE, HOOK_STATE, PROFILE, STORE, Settings
 from factorywager.model.wsl import build_wslenv
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.system.files.reading import FileKind, encode_variable, read_user_file
@@ -127,6 +127,10 @@ class InheritedEnvironment:
         self.overridden = {name: record.pop(name) for name in (PROFILE.variable, STORE.variable) if name in record}
         if ENTERED_APP_VARIABLE in environment:
             record |= _find_entered(environment, record)
+        if DROPPED_VARIABLE in environment and DROPPED_VARIABLE not in record:
+            from factorywager.project.dotenv.app_environments import list_restored_names
+
+            record = dict.fromkeys(list_restored_names(environment), (KIND_SETTING, "", "", 1)) | record
         selection = _Selection(project, settings, record)
 
         for name, origin in record.items():
@@ -199,10 +203,10 @@ class InheritedEnvironment:
         """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
         if not self.replaceable:
             return []
-        from factorywager.project.dotenv.preload import DROPPED_VARIABLE, FOLLOWED_VARIABLE, PREFERRED_VARIABLE
+        from factorywager.project.dotenv.preload import SETTING_VARIABLES
 
         # These and the variables of the yielding lines would give a loader the values of an outer run's profile.
-        names = {DROPPED_VARIABLE, FOLLOWED_VARIABLE, PREFERRED_VARIABLE}
+        names = set(SETTING_VARIABLES)
         for app in (resolver, *resolver.open_imported_members()):
             declarations = app.manifest.declarations
             names.update(

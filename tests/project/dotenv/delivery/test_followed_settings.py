@@ -32,6 +32,7 @@ FILES = {".env": "URL=one\nKEY=dev # comment", "package.json": json.dumps({"scri
         *((command, {}, True) for command in ("node --watch app.js", "npm run dev", "npx tsx watch app.ts", "vite")),
         *((f"npm run {script}", {}, False) for script in ("up", "made", "own", "lint")),
         *((command, {}, False) for command in ("make dev", "docker compose up", "python app.py", "jest")),
+        ("node --permission -p 1", {}, False),
         ("NODE_OPTIONS=--require=./trace.js vite", {}, False),
         ("vite", {".env": "URL=one\nNODE_OPTIONS=--inspect"}, False),
     ],

@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from addons.integrations.start_hooks.node_user import PEERS, NodeUser, format_package, write_files
-from harness.loaders import MODULES
+from harness.loaders import MODULES, require_compose
 from harness.parts import require
 
 pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.smoke]
@@ -87,6 +87,24 @@ def test_a_start_hook_gives_the_profile_s_setting(tmp_path, name: str) -> None:
     assert user.collect(f"FACTORYWAGER_PROFILE=production {command} > ~/report") == RIGHT
     plain = user.type(f"{command} > ~/report")
     assert (user.read_report(), plain.err) == (f"localhost {DEVELOPMENT}", "")
+
+
+def test_compose_beside_node_s_dotenv_gets_the_profile_through_make(tmp_path) -> None:
+    files = {
+        "package.json": format_node_package("shop"),
+        "app.js": NODE_APP,
+        "compose.yaml": "services:\n  app:\n    image: a\n    env_file: .env\n",
+        "Makefile": "show:\n\t@docker-compose config --format json\n",
+    }
+    user = create(tmp_path, FILES | files)
+    user.env["PATH"] = f"{require_compose().parent}:{user.env['PATH']}"
+
+    def read_host(prefix):
+        return user.fw(f"{prefix} -- make -s show").json()["services"]["app"]["environment"]["DB_HOST"]
+
+    assert read_host("run --profile production") == "db.example.com"
+    assert read_host("run") == read_host("run --profile production -- fw run --profile default") == "localhost"
+    assert "\nDB_HOST=localhost\n" in (user.directory / ".env").read_text()
 
 
 def test_fw_run_below_make_gives_the_profile_s_setting(tmp_path) -> None:
@@ -188,6 +206,13 @@ def test_the_root_s_profile_gets_past_turborepo(tmp_path, script: str, files) ->
     user = create_workspace(tmp_path, FILES | app, has_turbo=True)
     assert RIGHT in user.fw("run --profile production -- turbo run start").text
     assert f"localhost {DEVELOPMENT}" in user.fw("run -- turbo run start").text
+
+
+def test_a_run_in_a_task_that_lost_the_outer_profile_gets_none_of_its_settings(tmp_path) -> None:
+    package = format_node_package("api", "fw run -- node app.js")
+    app = {"apps/api/app.js": NODE_APP.replace("quiet", 'path: "../../.env", quiet'), "apps/api/package.json": package}
+    user = create_workspace(tmp_path, FILES | app, has_turbo=True)
+    assert f"localhost {DEVELOPMENT}" in user.fw("run --profile production -- turbo run start").text
 
 
 def test_a_setting_that_turborepo_drops_and_no_line_carries_stops_the_start(tmp_path) -> None:

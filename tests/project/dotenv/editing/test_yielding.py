@@ -19,6 +19,7 @@ from ..checkout import PRODUCTION, PYTHON, Checkout, set_committed
 OVERRIDE = "python-dotenv-override"
 FILES = {".env": "HOST=local\nSAME=1\nONLY=1", ".env.production": "HOST=live\nSAME=1"}
 SCRIPT = {"start.sh": "[ -f .env ] || cp .env.example .env\n. ./.env"}
+_PUBLISHED = "services:\n  app:\n    env_file: .env\n    ports: ['${PORT}:3000']"
 LITERALS = [
     "localhost",
     "",
@@ -87,7 +88,7 @@ def test_only_a_contested_line_yields_and_the_user_is_told_once(shop: Checkout, 
         ("", {"start.sh": 'saved=$(export -p); . ./.env; eval "$saved"'}, {}),
         (
             "compose-env-file",
-            {".env": "PORT=3000", ".env.production": "PORT=80", "compose.yaml": "ports: ['${PORT}:3000']"},
+            {".env": "PORT=3000", ".env.production": "PORT=80", "compose.yaml": _PUBLISHED},
             {},
         ),
     ],
@@ -97,6 +98,29 @@ def test_a_line_stays_unless_it_is_contested_and_nothing_would_misread_it(shop: 
     before = read_dotenv(shop)
     start(shop, "./app", **options)
     assert read_dotenv(shop) == before
+
+
+@pytest.mark.parametrize(("script", "yields"), [(". ./.env; . ./.env.local", True), (". ./.env", False)])
+def test_the_line_of_an_env_local_that_is_loaded_yields_too(shop: Checkout, script: str, yields: bool) -> None:
+    shop.add({**FILES, ".env.local": "HOST=mine", "start.sh": script}, toml=PRODUCTION)
+    assert len(start(shop).delivery.carriers) == 1 + yields
+    start(shop).assert_messages()
+
+
+def test_a_line_of_env_local_that_cannot_yield_is_reported(shop: Checkout) -> None:
+    shop.add({**FILES, ".env.local": "HOST=~/mine", "start.sh": ". ./.env; . ./.env.local"}, toml=PRODUCTION)
+    start(shop)
+    start(shop).assert_messages("warning: start.sh takes HOST from .env.local")
+
+
+def test_a_typed_reader_of_the_text_gets_the_literal(shop: Checkout) -> None:
+    shop.add({".env": "HOST=${FW_HOST_0123ABCD:-local}"}, PYTHON)
+    start(shop, "grep HOST .env", profiles="").assert_messages("warning: .env has plain values*this command")
+
+
+@pytest.mark.parametrize(("edited", "literal"), [("~/db", "~/db"), ("a b", '"a b"'), ("a!b", "a!b")])
+def test_a_line_whose_value_was_edited_gets_its_literal_back(edited: str, literal: str) -> None:
+    assert restore_literals(f"HOST=${{FW_HOST_0123ABCD:-{edited}}}") == f"HOST={literal}"
 
 
 def test_a_file_that_git_tracks_stays(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:

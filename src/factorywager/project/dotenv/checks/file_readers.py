@@ -15,9 +15,10 @@ from factorywager.project.dotenv.compose import (
     is_passed_by_compose,
     is_read_in_container,
     list_involved_loaders,
+    may_bypass_path,
     may_start_scripts,
 )
-from factorywager.project.dotenv.overriding import can_yield, prefers_base_file
+from factorywager.project.dotenv.overriding import can_yield, find_taken_file, prefers_base_file
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE
 from factorywager.project.survey.files import TEST_WORD, is_makefile
 from factorywager.project.survey.script_loads import ScriptLoad, find_loads, find_text_reader, names_file
@@ -73,7 +74,8 @@ class FileReaders:
         Args:
             served: the names of the loaders that get it in another way.
         """
-        line = self._layout.find_base_line(name)
+        file = find_taken_file(self._layout, name)
+        line = None if file is None else file.lines[name]
         readers = [self._find_scripts(name, value, is_yielding=_SHELL.name in served)]
         for loader in self._loaders:
             if loader.name not in served and prefers_base_file(loader, line, value):
@@ -101,23 +103,23 @@ class FileReaders:
         return {**scripts, **own}
 
     def _find_scripts(self, name: str, value: str, *, is_yielding: bool) -> FileReader | None:
-        file = self._layout.find_base_file(name)
+        file = find_taken_file(self._layout, name)
         if file is None or file.lines[name].form != "value":
             return None
         is_passed_on = is_yielding or not prefers_base_file(_SHELL, file.lines[name], value)
         loads = [load for load, names in self._select_loads(file) if name in names]
         loads = [load for load in loads if not (is_passed_on and load.is_sourced)]
-        if not loads:
-            return None
-
         paths = tuple(dict.fromkeys(load.path for load in loads))
+        return self._describe_scripts(paths, file, self._advise_default(name, value)) if paths else None
+
+    def _describe_scripts(self, paths: tuple[str, ...], file: DotenvFile, simpler_advice: str | None) -> FileReader:
         plain_paths = tuple(path for path in paths if path not in self._naming_profile)
         advice = _KEEP_IN_SHELL.format(file=make_relative_path(file.path, self._layout.table.directory))
         if any(map(is_makefile, paths)):
             advice += "; in a makefile, double each $"
-        advice = self._advise_default(name, value) or advice
-        title = _join_paths(plain_paths or paths)
-        return FileReader(_SHELL, title, advice, plain_paths or paths, may_load_profile=not plain_paths)
+        named = plain_paths or paths
+        title = _join_paths(named) if len(named) == 1 else f"each of {_join_paths(named)}"
+        return FileReader(_SHELL, title, simpler_advice or advice, named, may_load_profile=not plain_paths)
 
     def _select_loads(self, file: DotenvFile) -> list[tuple[ScriptLoad, set[str]]]:
         """Return each command that loads a file, with the variables that it sets."""
@@ -191,6 +193,8 @@ class FileReaders:
         scripts = [path for path in paths if path != _THE_COMMAND]
         title = f"{loader.title}, started by {_join_paths(scripts)}," if scripts else loader.title
         advice = self._advise_on_compose() if loader.is_env_file else self._advise_export()
+        if loader.is_env_file and (bypassing := [path for path in paths if may_bypass_path(self._scripts[path])]):
+            advice = f"in {_join_paths(bypassing)}, start Compose through the inherited PATH, without sudo"
         return FileReader(loader, title, self._advise_default(name, value) or advice, paths, self._may_load_profile)
 
     @cached_property

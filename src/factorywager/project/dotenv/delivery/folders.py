@@ -303,14 +303,15 @@ class FolderDelivery:
 
     def restore_misread_lines(self, layout: DotenvLayout) -> Flow[None]:
         """Put the literals back if a reader has come that would take a yielding line for its text."""
-        files = [file for file in layout.imported if file.yielding]
+        files = [file for file in layout.base_files if file.yielding]
         if not files or not self._request.may_edit:
             return
         from factorywager.project.dotenv.compose import may_start_scripts
         from factorywager.project.dotenv.overriding import explain_misreading
 
+        may_start = may_start_scripts(self._request.argv)
         for file in files:
-            if reader := explain_misreading(layout, file, may_start_scripts=may_start_scripts(self._request.argv)):
+            if reader := explain_misreading(layout, file, self.router.command_text, may_start_scripts=may_start):
                 from factorywager.project.dotenv.editing.yielding import restore_for_reader
 
                 yield from restore_for_reader(layout, file, reader, self._request.warn_and_continue)

@@ -44,7 +44,9 @@ def starts_only_node(argv: Sequence[str], environment: Mapping[str, str]) -> boo
     directory = get_current_directory()
     text = " ".join([*(step.line for step in list_steps(argv, directory)), *find_scripts(argv, directory)])
     words = re.findall(r"[\w.-]+", text)
-    return not any(word in (*_OTHER_STARTERS, NODE_OPTIONS) or word.endswith(".sh") for word in words)
+    # With `--permission`, Node may not read the preload.
+    has_obstacle = any(word.endswith((".sh", "-permission")) for word in (*words, *options.split()))
+    return not has_obstacle and {*_OTHER_STARTERS, NODE_OPTIONS}.isdisjoint(words)
 
 
 def describe_followed(layouts: Mapping[str, DotenvLayout], values: Mapping[str, str]) -> str | None:
@@ -69,4 +71,4 @@ def describe_followed(layouts: Mapping[str, DotenvLayout], values: Mapping[str, 
 def _read_times(path: str) -> dict[str, str]:
     """Return the modification times of a file, and then of those that may override it; empty for a missing one."""
     paths = dict.fromkeys([path, *(path.removesuffix(".local") + suffix for suffix in _RIVAL_SUFFIXES)])
-    return {each: str(os.stat(each).st_mtime_ns) if os.path.isfile(each) else "" for each in paths}
+    return {file: str(os.stat(file).st_mtime_ns) if os.path.isfile(file) else "" for file in paths}

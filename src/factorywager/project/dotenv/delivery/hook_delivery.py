@@ -95,7 +95,7 @@ class _StartHookFolders(FolderDelivery):
         environment = self._request.environment
         names = _list_secret_names(layout)
         # An editor may have passed on the text of a yielding line.
-        inherited = names.union(*(file.yielding for file in layout.imported)) & environment.keys()
+        inherited = names.union(*(file.yielding for file in layout.base_files)) & environment.keys()
         referenced = {name: value for name in inherited if (value := self._find_referenced(layout, name)) is not None}
         stale = {name for name in inherited if read_caller_value(layout, name, environment) is None} | {*referenced}
 

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import format_path
+from factorywager.model.settings import DROPPED_VARIABLE
+from factorywager.project.dotenv.app_environments import encode_dropped
 from factorywager.project.dotenv.overriding import select_differing
-from factorywager.project.dotenv.preload import DROPPED_VARIABLE
 from factorywager.project.dotenv.settings import is_restricted
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE, TURBO
 
 from .profile_overrides import ProfileOverrides, ServedNames
+from .routing import has_turborepo
 from .undelivered import Obstacle, UndeliveredReport
 
 if TYPE_CHECKING:
@@ -20,6 +23,7 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.resolver import Resolver
+    from factorywager.project.survey.turbo_config import TurboConfig
 
     from .routing import VariableRouter
 
@@ -61,6 +65,7 @@ class ProfileDelivery:
         self._plain = plain
         self._skipped = skipped
         self._callers = request.environment if request.callers_first else request.kept
+        self._dropped: dict[str, str] = {}
         self.overrides = ProfileOverrides(request, router)
 
     def deliver_member(self, member: MemberProfile) -> Flow[None]:
@@ -71,11 +76,11 @@ class ProfileDelivery:
 
         # A plain variable is the member's own, or else the root's, which wins in most loaders.
         names = [name for name, value in member.settings.items() if self._plain.get(name) != value]
-        hidden = {*self._plain} - {*self._list_dropped(layout, names)}
+        hidden = {*self._plain} - {*self._list_dropped(names if TURBO in layout.table.loaders else ())}
         missed = [name for name in names if not _arrives(layout, name, served, member.preloaded, hidden)]
 
         folder = layout.table.directory
-        differing = [name for file in layout.imported for name in select_differing(layout, file, member.settings)]
+        differing = [name for file in layout.base_files for name in select_differing(layout, file, member.settings)]
         is_certain = not {*differing}.isdisjoint(missed) and self._evidently_starts(folder)
         obstacle = Obstacle(missed, f"run the command in {format_path(folder)}", is_certain)
         self._report(layout, delivered, served, obstacle, is_member=True)
@@ -92,8 +97,7 @@ class ProfileDelivery:
         served |= self.overrides.serve_tools(layout, self._select(layout, delivered), self._plain)
 
         own_settings = [name for name in settings if layout.is_set_by_profile(name)]
-        dropped = self._list_dropped(layout, own_settings)
-        obstacle = self._pass_turborepo(layout, {name: settings[name] for name in dropped}, served) if dropped else None
+        obstacle = self._pass_turborepo(layout, {name: settings[name] for name in own_settings}, served)
         self._report(layout, delivered, served, obstacle, is_member=False)
 
     def _select(self, layout: DotenvLayout, delivered: Mapping[str, str]) -> dict[str, str]:
@@ -112,47 +116,61 @@ class ProfileDelivery:
         values = self._select(layout, delivered)
         host_ports = _list_host_ports(layout, values)
         served = yield from self.overrides.serve_lines(layout, values, fixed=host_ports, is_member=is_member)
-        served["compose-env-file"].update(host_ports)
-        if self._request.is_for_run and self._router.may_type_compose:
-            lines = {name: layout.find_base_line(name) for name in values}
-            left = [name for name, line in lines.items() if line is None or line.form != "reference"]
-            left = [name for name in left if name not in served["compose-env-file"]]
-            served["compose-env-file"].update(
-                self.overrides.serve_compose(layout, {name: values[name] for name in left})
-            )
+        in_containers = served["compose-env-file"]
+        left = {name: values[name] for name in _list_unmet(layout, values) if name not in in_containers}
+        if left and self._may_start_containers(layout) and self.overrides.serve_compose(layout, left):
+            in_containers.update(left)
         return served
 
-    def _list_dropped(self, layout: DotenvLayout, names: Collection[str]) -> list[str]:
+    def _may_start_containers(self, layout: DotenvLayout) -> bool:
+        has_env_file = any(loader.is_env_file for loader in layout.loaders)
+        if not self._request.is_for_run or not (has_env_file or layout.nearby.read_yaml_files()):
+            return False
+        from factorywager.project.dotenv.compose import starts_only_app
+
+        return not starts_only_app(self._request.argv) and not self._router.is_tooling
+
+    @cached_property
+    def _turbo(self) -> TurboConfig | None:
+        """The configuration of the Turborepo that the command starts, if that filters variables."""
+        if not self._request.is_for_run:  # under a start hook, each task asks for itself
+            return None
+        if not any(map(has_turborepo, self._resolver.dotenv.layouts)):
+            return None
+        from .turborepo import find_strict_config
+
+        return find_strict_config(self._request, self._resolver.project)
+
+    def _list_dropped(self, names: Collection[str]) -> list[str]:
         """Return those of the variables that the command's Turborepo may keep from a task."""
-        if not names or TURBO not in layout.table.loaders:
+        if self._turbo is None:
             return []
         from factorywager.project.dotenv.turbo_filter import may_drop
 
-        from .turborepo import find_strict_config
+        return [name for name in names if may_drop(self._turbo, name)]
 
-        config = find_strict_config(self._request, self._resolver.project)
-        return [] if config is None else [name for name in names if may_drop(config, name)]
-
-    def _pass_turborepo(self, layout: DotenvLayout, dropped: Mapping[str, str], served: ServedNames) -> Obstacle | None:
-        """Have the preload give a Node task these settings back, and return those that another runtime lacks."""
-        import json
-
+    def _pass_turborepo(
+        self, layout: DotenvLayout, settings: Mapping[str, str], served: ServedNames
+    ) -> Obstacle | None:
+        """Have the preload give a Node task the settings back, and return those that another runtime lacks."""
+        if self._turbo is None:
+            return None
         from factorywager.project.dotenv.turbo_filter import drops
 
-        from .turborepo import find_strict_config
+        dropped = self._list_dropped(settings)
+        self._dropped |= {name: settings[name] for name in dropped if self._request.may_deliver(name)}
+        if self._dropped:
+            self.overrides.preloaded.add(LOADERS["dotenv"])
+        if self._dropped or self.overrides.carriers:
+            self.overrides.variables[DROPPED_VARIABLE] = encode_dropped(self._dropped, self.overrides.carriers)
 
-        if not self._request.is_for_run:  # under a start hook, each task asks for itself
-            return None
-        earlier = json.loads(self.overrides.variables.get(DROPPED_VARIABLE, "{}"))
-        passed = {name: value for name, value in dropped.items() if self._request.may_deliver(name)}
-        self.overrides.variables[DROPPED_VARIABLE] = json.dumps(earlier | passed)
-        self.overrides.preloaded.add(LOADERS["dotenv"])
-
-        config = find_strict_config(self._request, self._resolver.project)
-        assert config is not None
-        missed = [name for name in dropped if not _arrives(layout, name, served, dropped, ())]
-        missed = [name for name in missed if drops(config, name, layout.table.directory)]
-        return Obstacle(missed, f"Turborepo drops it; add it to `globalEnv` in {format_path(config.path)}", True)
+        missed = [
+            name
+            for name in dropped
+            if TURBO in layout.table.loaders and not _arrives(layout, name, served, dropped, ())
+        ]
+        missed = [name for name in missed if drops(self._turbo, name, layout.table.directory)]
+        return Obstacle(missed, f"Turborepo drops it; add it to `globalEnv` in {format_path(self._turbo.path)}", True)
 
     def _evidently_starts(self, folder: str) -> bool:
         from factorywager.project.survey.scripts.workspaces import list_started_packages
@@ -179,12 +197,18 @@ class ProfileDelivery:
         report.report(names, obstacle, is_member=is_member)
 
 
+def _list_unmet(layout: DotenvLayout, values: Mapping[str, str]) -> list[str]:
+    """Return the variables for which a base file alone gives another value, or none."""
+    lacking = [name for name in values if (line := layout.find_base_line(name)) is None or line.form == "comment"]
+    return [*lacking, *(name for file in layout.base_files for name in select_differing(layout, file, values))]
+
+
 def _list_host_ports(layout: DotenvLayout, names: Collection[str]) -> list[str]:
     if not any(loader.is_env_file for loader in layout.loaders):
         return []
-    from factorywager.project.dotenv.compose import is_only_host_port
+    from factorywager.project.dotenv.compose import list_host_ports
 
-    return [name for name in names if is_only_host_port(layout, name)]
+    return list_host_ports(layout, names)
 
 
 def _list_names(layout: DotenvLayout) -> list[str]:

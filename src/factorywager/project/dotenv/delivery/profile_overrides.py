@@ -3,13 +3,14 @@
 ======================================  ================================================
 a shell, Compose and python-dotenv      the line yields; see `syntax.lines`
 Node's loaders                          the preload shows them the profile's value
-a typed Compose command                 one more Compose file; see `compose_override`
+Compose                                 one more Compose file; see `compose_override`
 make, foreman                           see `make` and `foreman`
 ======================================  ================================================
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
@@ -18,17 +19,15 @@ from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.forms import encode_value
 from factorywager.project.dotenv.overriding import select_differing, select_yieldable
-from factorywager.project.dotenv.preload import PREFERRED_VARIABLE
+from factorywager.project.dotenv.preload import COMPOSE_SHIMS_VARIABLE, COMPOSE_VARIABLE, PREFERRED_VARIABLE
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE, TURBO
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
-    from factorywager.project.dotenv.compose_override import ComposeProject
+    from factorywager.project.dotenv.compose_override import ContainerValues
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.dotenv.syntax.loaders import DotenvLoader
-    from factorywager.project.survey.scripts.command_steps import Step
-    from factorywager.project.survey.scripts.compose_command import ComposeCommand
 
     from .routing import VariableRouter
 
@@ -49,7 +48,7 @@ class ProfileOverrides:
         self._request = request
         self._router = router
         self._preferred: dict[str, dict[str, str]] = {}
-        self._missed_by_service: dict[str, dict[str, str]] = {}
+        self._for_containers: Sequence[ContainerValues] = ()
         self.variables: dict[str, str] = {}
         self.carriers: dict[str, str] = {}
         self.argv = request.argv
@@ -64,26 +63,34 @@ class ProfileOverrides:
             fixed: the variables whose lines must not yield.
         """
         is_out_of_reach = is_member or TURBO in layout.table.loaders
-        in_node = [loader for loader in layout.loaders if loader.runtime == NODE and not loader.reads_before_preload]
-        if not any(loader.prefers_file or is_out_of_reach for loader in in_node):
-            in_node = []
+        in_node = _list_node_loaders(layout, is_out_of_reach=is_out_of_reach)
 
         wanted = {name: value for name, value in values.items() if name not in fixed}
-        yielding: set[str] = set()
-        shown: set[str] = set()
-        for file in [file for file in layout.imported if file.mode is None]:
-            if in_node:
-                shown.update(self._show_to_node(layout, file, values))
-            names = select_yieldable(layout, file, wanted, is_out_of_reach=is_out_of_reach)
-            yielding.update((yield from self._make_yield(layout, file, names)))
+        yielding = set(wanted)
+        shown = set(values)
+        for file in layout.base_files:
+            # A variable is served only if none of the files gives it another value.
+            differing = {name: values[name] for name in select_differing(layout, file, values)}
+            shown -= differing.keys() - (self._show_to_node(layout, file, differing) if in_node else ())
+            contested = {name: value for name, value in differing.items() if name in wanted}
+            yielding -= differing.keys() - (yield from self._fill_lines(layout, file, contested, is_out_of_reach))
 
-        for file in layout.imported:
-            for name in filter(wanted.get, file.yielding):  # an empty value does not pass `:-`
-                self._set_carrier(file.yielding[name], name, values[name])
-                yielding.add(name)
+        with_line = {name for file in layout.base_files for name, line in file.lines.items() if line.form == "value"}
+        served = {loader.name: yielding & with_line for loader in LOADERS.values() if loader.expands_defaults}
+        return served | {loader.name: shown & with_line for loader in in_node}
 
-        served = {loader.name: set(yielding) for loader in LOADERS.values() if loader.expands_defaults}
-        return served | {loader.name: shown for loader in in_node}
+    def _fill_lines(
+        self, layout: DotenvLayout, file: DotenvFile, values: Mapping[str, str], is_out_of_reach: bool
+    ) -> Flow[set[str]]:
+        """Have a file's lines yield these values where they can, and return the variables of those that do."""
+        names = select_yieldable(layout, file, values, self._router.command_text, is_out_of_reach=is_out_of_reach)
+        filled = set((yield from self._make_yield(layout, file, names)))
+        for current in layout.base_files:  # as it is after the edit
+            variables = current.yielding if current.path == file.path else {}
+            for name in filter(values.get, variables):  # an empty value does not pass `:-`
+                self._set_carrier(variables[name], name, values[name])
+                filled.add(name)
+        return filled
 
     def _make_yield(self, layout: DotenvLayout, file: DotenvFile, names: Collection[str]) -> Flow[Collection[str]]:
         """Rewrite these lines if that is allowed. A dry run only returns those that `fw run` would rewrite."""
@@ -107,7 +114,7 @@ class ProfileOverrides:
 
         suffix = _make_suffix(file.real_path)
         variables = {}
-        for name in select_differing(layout, file, values):
+        for name in values:
             text = encode_value(layout.loaders, values[name], preload=True)
             if text is not None and "\n" not in file.lines[name].text:  # the preload replaces one line of text
                 variables[name] = f"TURBO_FW_{name}_{suffix}"
@@ -152,53 +159,64 @@ class ProfileOverrides:
             served["foreman"] = set(names)
         return served
 
-    def serve_compose(self, layout: DotenvLayout, values: Mapping[str, str]) -> Collection[str]:
-        """Give a typed Compose command a file that passes these values on; return those that no container misses."""
-        from factorywager.project.dotenv.compose_override import SUBCOMMANDS, ComposeProject, UncertainError
-        from factorywager.project.survey.scripts.compose_command import parse_compose_command
+    def serve_compose(self, layout: DotenvLayout, values: Mapping[str, str]) -> bool:
+        """Have Compose pass these values on to its containers, and return whether it will.
 
-        step = self._router.certain_step
-        command = None if step is None else parse_compose_command(step.words)
-        if step is None or command is None:
-            return ()
-        if not values or "".join(command.rest[:1]) not in SUBCOMMANDS:
-            return values
-        try:
-            project = ComposeProject(layout, command, self._request.environment)
-            missed = project.list_missed(values)
-        except UncertainError:
-            return ()
-        if not missed:
-            return values
+        Raises:
+            ConflictError: the command is Compose, and cannot be given the file that does it.
+        """
+        from factorywager.project.dotenv.compose_override import ContainerValues
 
         suffix = _make_suffix(layout.table.directory)
-        for service, names in missed.items():
-            for name in names:
-                variable = self._missed_by_service.setdefault(service, {}).setdefault(name, f"FW_{name}_{suffix}")
-                if variable.endswith(suffix):  # and not a member's
-                    self._set_carrier(variable, name, values[name])
-        self._add_compose_file(step, command, project, missed)
-        return values
+        carriers = {name: f"TURBO_FW_{name}_{suffix}" for name in values if name.isidentifier()}
+        paths = [file.real_path for file in layout.base_files]
+        wanted = [*self._for_containers, ContainerValues(paths, list(layout.table.variables), carriers)]
+        environment = {**self._request.environment, **self.variables, **dict.fromkeys(carriers.values(), "")}
 
-    def _add_compose_file(
-        self, step: Step, command: ComposeCommand, project: ComposeProject, missed: Mapping[str, Sequence[str]]
-    ) -> None:
-        from factorywager.project.dotenv.checks.refusals import make_compose_error
-        from factorywager.project.dotenv.compose_override import write_override
+        step = self._router.compose_step
+        is_typed = step is not None and not step.calls
+        if not (self._change_command(wanted, environment) if is_typed else self._add_shims(layout, wanted)):
+            return False
+        self._for_containers = wanted
+        for name, carrier in carriers.items():
+            self._set_carrier(carrier, name, values[name])
+        return True
 
-        # A package script gets the file through a variable, over which its own `-f` wins.
-        has_option = "-f" in command.options
-        is_out_of_reach = bool(step.calls) and has_option
-        override = None if is_out_of_reach else write_override(self._missed_by_service)
-        if override is None:
-            raise make_compose_error(missed, step if is_out_of_reach else None)
+    def _change_command(self, wanted: Sequence[ContainerValues], environment: Mapping[str, str]) -> bool:
+        from factorywager.project.dotenv.compose_override import UncertainError, add_override
 
-        if step.calls:
-            self.variables["COMPOSE_FILE"] = project.separator.join([*project.paths, override])
-            return
-        added = [override] if has_option else [*project.paths, override]
-        options = [word for path in added for word in ("-f", path)]
-        self.argv = [*self._request.argv[: -len(command.rest)], *options, *command.rest]
+        assert self._router.compose_step is not None
+        try:
+            self.argv = add_override(self._request.argv, self._router.compose_step.words, wanted, environment)
+        except UncertainError:
+            return False
+        return True
+
+    def _add_shims(self, layout: DotenvLayout, wanted: Sequence[ContainerValues]) -> bool:
+        """Stand in for `docker` below the command, unless a script may go around ``PATH``."""
+        import json
+
+        from factorywager.project.dotenv.compose import may_bypass_path
+        from factorywager.project.dotenv.compose_shim import write_shims
+
+        request = self._request
+        scripts = [*layout.nearby.scripts.values(), self._router.script_text, " ".join(request.argv)]
+        if request.is_for_agent or any(map(may_bypass_path, scripts)):
+            return False
+        if request.is_dry_run:
+            return os.name != "nt"
+        folder = write_shims(request.environment.get("PATH", os.defpath))
+        if folder is None:
+            return False
+        self.variables[COMPOSE_VARIABLE] = json.dumps(wanted)
+        self.variables[COMPOSE_SHIMS_VARIABLE] = folder
+        return True
+
+
+def _list_node_loaders(layout: DotenvLayout, *, is_out_of_reach: bool) -> list[DotenvLoader]:
+    """Return the loaders that read a file through the preload, unless the plain variables are enough for all."""
+    loaders = [loader for loader in layout.loaders if loader.runtime == NODE and not loader.reads_before_preload]
+    return loaders if is_out_of_reach or any(loader.prefers_file for loader in loaders) else []
 
 
 def _make_suffix(path: str) -> str:

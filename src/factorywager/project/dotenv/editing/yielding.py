@@ -54,7 +54,7 @@ def restore_for_reader(layout: DotenvLayout, file: DotenvFile, reader: str, tell
     if (yield from edit_file(file, remove_variables)):
         tell(f"{format_path(file.path)} has plain values for {names} again, because of {_format_reader(reader)}")
     layout.reload()
-    if any(other.yielding == file.yielding for other in layout.imported):
+    if any(other.yielding == file.yielding for other in layout.base_files):
         raise make_misread_error(file, reader, "replace each ${FW_…:-VALUE} there with its VALUE")
 
 
@@ -71,10 +71,10 @@ def remove_variables(raw: bytes) -> bytes:
 
 def find_misread_files(layout: DotenvLayout) -> Iterator[tuple[DotenvFile, str]]:
     """Yield each file whose yielding lines something in the whole project would misread, and what that is."""
-    for file in layout.imported:
+    for file in layout.base_files:
         if not file.yielding:
             continue
-        reader = explain_misreading(layout, file, may_start_scripts=True)
+        reader = explain_misreading(layout, file, "", may_start_scripts=True)
         if reader := reader or layout.nearby.find_literal_reader(file.path):
             yield file, reader
 

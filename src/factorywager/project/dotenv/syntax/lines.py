@@ -46,9 +46,8 @@ _SINGLE_QUOTED: Final = "__QUOTED"  # in a yielding line's variable, so that the
 # The values that mean the same to a shell, Compose and python-dotenv inside ``${NAME:-…}`` as outside.
 _BARE_VALUE: Final = r"[\w%+,./:=?@-]*"
 _QUOTED_VALUE: Final = r"[\w%+,./:=?@ #&()*;<>\[\]^|-]*"
-_YIELDING: Final = (
-    rf'(")?\$\{{(?P<variable>(?:TURBO_)?FW_\w+_[0-9A-F]{{8}}):-(?P<value>(?(1){_QUOTED_VALUE}|{_BARE_VALUE}))\}}(?(1)")'
-)
+# The user may have edited the value since.
+_YIELDING: Final = r"""(")?\$\{(?P<variable>(?:TURBO_)?FW_\w+_[0-9A-F]{8}):-(?P<value>[^${}"'\r\n]*)\}(?(1)")"""
 _HEX: Final = frozenset("0123456789ABCDEF")
 
 
@@ -182,6 +181,8 @@ def restore_literals(text: str) -> str:
 
     def restore(match: re.Match[str]) -> str:
         quote = "'" if match[1] and match["variable"][:-9].endswith(_SINGLE_QUOTED) else match[1] or ""
+        if not quote and " " in match["value"]:
+            quote = '"'
         return quote + match["value"] + quote
 
     return re.sub(_YIELDING, restore, text)
@@ -218,8 +219,11 @@ def is_reference_variable(name: str) -> bool:
 def list_variables_for(variables: Iterable[str], names: Iterable[str]) -> list[str]:
     """Those of an environment's variables that carry the value of one of these names to a loader."""
     stems = {f"{_PREFIX}{name.upper()}" for name in names}
-    carriers = filter(is_reference_variable, variables)
-    return [each for each in carriers if each[:-9].upper().removeprefix("TURBO_").removesuffix(_SINGLE_QUOTED) in stems]
+    stem_by_variable = {
+        variable: variable[:-9].upper().removeprefix("TURBO_").removesuffix(_SINGLE_QUOTED)
+        for variable in filter(is_reference_variable, variables)
+    }
+    return [variable for variable, stem in stem_by_variable.items() if stem in stems]
 
 
 def is_turbo_reference(variable: str) -> bool:

@@ -133,8 +133,15 @@ def select_rows(pipeline: str, text: str) -> list[str]:
 
 
 def _split_commands(pipeline: str) -> list[list[str]]:
-    commands = [[word.value for word in command.list_arguments()] for command in split_commands(pipeline)]
-    return list(filter(None, commands))
+    """Return the words of each command, after those of a substitution that it only prints."""
+    commands = []
+    for command in split_commands(pipeline):
+        words = [word.value for word in command.list_arguments()]
+        if words[:1] == ["echo"] and words[-1].startswith("$("):
+            commands += _split_commands(words[-1][2:-1])
+        elif words:
+            commands.append(words)
+    return commands
 
 
 def _apply_filter(program: str, words: Sequence[str], rows: list[str]) -> list[str]:

@@ -60,10 +60,14 @@ def _list_certain_commands(text: str, file: str) -> Iterator[ShellCommand]:
         is_harmless = (tests_file or re.fullmatch(_HARMLESS_BEFORE_AND, code)) and not is_chained
         if command.words or command.separator != "\n":  # a chain may go on in the next line
             is_chained = command.separator == "||" or (command.separator == "&&" and not is_harmless)
-        if command.separator == "(":
-            blocks.append("(")
-        elif command.separator == ")" and blocks[-1:] == ["("]:  # and not the end of a pattern of `case`
-            blocks.pop()
+        _follow_subshells(blocks, command.separator)
+
+
+def _follow_subshells(blocks: list[str], separator: str) -> None:
+    if separator == "(":
+        blocks.append("(")
+    elif separator == ")" and blocks[-1:] == ["("]:  # and not the end of a pattern of `case`
+        blocks.pop()
 
 
 def _follow_blocks(blocks: list[str], command: ShellCommand, *, tests_file: bool) -> None:
