@@ -38,6 +38,10 @@ YAML_SUFFIXES: Final = (".yaml", ".yml")
 MAKEFILES: Final = ("GNUmakefile", "makefile", "Makefile")  # in the order in which make looks for them
 JUSTFILES: Final = ("justfile", "Justfile", ".justfile")
 PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")  # these run the scripts of package.json
+NODE_PROGRAMS: Final = (
+    "node", "nodemon", "tsx", "ts-node", "next", "vite", "nest", "nuxt", "astro", "webpack", "react-scripts",
+    "remix-serve", "react-router", "jest", "vitest", "mocha", "prisma",
+)  # fmt: skip
 # Files that list the commands of a project.
 TASK_FILES: Final = (
     *("package.json", "Procfile", "Procfile.dev", "Taskfile.yml", "Taskfile.yaml", "pyproject.toml"),

@@ -17,10 +17,9 @@ from factorywager.model.paths import get_current_directory
 from factorywager.project.dotenv.preload import NODE_OPTIONS, PRELOAD
 from factorywager.project.dotenv.syntax.loaders import NODE
 from factorywager.project.dotenv.values import collect_dependencies
-from factorywager.project.survey.files import PACKAGE_MANAGERS
+from factorywager.project.survey.files import NODE_PROGRAMS, PACKAGE_MANAGERS
 from factorywager.project.survey.scripts.command_steps import list_steps, strip_launchers
 from factorywager.project.survey.scripts.package_scripts import find_scripts
-from factorywager.project.survey.scripts.programs import find_runtime
 from factorywager.system.files.reading import encode_variable
 
 if TYPE_CHECKING:
@@ -34,7 +33,7 @@ _OTHER_STARTERS: Final = ("docker", "docker-compose", "podman", "podman-compose"
 def starts_only_node(argv: Sequence[str], environment: Mapping[str, str]) -> bool:
     """Whether the typed program is Node's, and the preload makes no difference to what its scripts start."""
     program = strip_launchers(argv)[0]
-    if program not in PACKAGE_MANAGERS and argv[0] != "npx" and find_runtime(program) != NODE:
+    if program not in (*NODE_PROGRAMS, *PACKAGE_MANAGERS) and argv[0] != "npx":
         return False
     # Next.js 15 fails with two `--require` options.
     options = environment.get(NODE_OPTIONS, "")

@@ -10,6 +10,7 @@ from typing import Final
 from factorywager.model.paths import get_current_directory
 from factorywager.project.dotenv.syntax.loaders import NODE, PYTHON
 from factorywager.project.location import is_within
+from factorywager.project.survey.files import NODE_PROGRAMS
 
 from .command_steps import Step, drop_interpreter, find_only_step, list_steps, split_line
 from .package_scripts import find_scripts
@@ -25,10 +26,7 @@ _LINTERS: Final = (
 _HOOK_RUNNERS: Final = ("git", "hg", "jj", "pre-commit", "lefthook", "lint-staged")
 _RUNTIME_PROGRAMS: Final = {
     PYTHON: r"python[\d.]*|py|manage\.py|django-admin|flask|fastapi|uvicorn|gunicorn|celery|alembic|pytest",
-    NODE: (
-        r"node|nodemon|tsx|ts-node|next|vite|nest|nuxt|astro|webpack|react-scripts|remix-serve|react-router"
-        r"|jest|vitest|mocha|prisma"
-    ),
+    NODE: "|".join(NODE_PROGRAMS),
 }
 # The programs that only run tests, and how the names of the files end in which those tests may have a default.
 _TEST_RUNNERS: Final = {
