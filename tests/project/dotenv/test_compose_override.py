@@ -31,7 +31,7 @@ services:
   chosen: {image: a, env_file: ['${FILE:-.env}']}
   child: {extends: {file: base/common.yaml, service: base}}
   db: {image: a}""",
-    "compose.override.yaml": "services:\n  added: {image: a, env_file: .env}",
+    "compose.override.yaml": "services:\n  added: {image: a, env_file: .env}\n  db:\n    ports: !reset []",
 }
 LIVE = {"HOST": "live", "NOTE": "", "PORT": "80", "ONLY": "live"}
 EXPECTED = {

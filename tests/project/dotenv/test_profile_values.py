@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import os
 from fnmatch import fnmatchcase
 
 import pytest
 
+from factorywager.model.settings import DROPPED_VARIABLE
 from factorywager.project.dotenv.profiles import list_missing_files
 
 from .checkout import COMMENT, NEXT, PRODUCTION, PYTHON, REFERENCE, TEST_FILE, Checkout
@@ -114,6 +116,14 @@ def test_run_skips_env_production_if_its_profile_requires_a_reason_and_none_is_g
     delivered = shop.deliver("NODE_ENV=production next build")
     assert ("live" in delivered.variables.values()) != needs_reason
     assert ("--reason" in str(delivered.messages)) == needs_reason
+
+
+@pytest.mark.parametrize(("loaders", "names"), [("", ["HOST"]), ("dotenv turbo", ["HOST", "URL"])])
+def test_a_line_with_a_secret_passes_turborepo_only_if_a_task_loads_its_file(shop: Checkout, loaders, names) -> None:
+    production = "KEY=live # comment\nHOST=live\nURL=db://${KEY}@live"
+    shop.add({".env.production": production, "turbo.json": '{"tasks": {"dev": {}}}'}, loaders)
+    dropped = shop.deliver("turbo run dev", profiles="production").variables[DROPPED_VARIABLE]
+    assert list(json.loads(dropped)[0]) == names
 
 
 def test_run_with_a_profile_at_the_root_does_not_export_an_app_s_plaintext_dotenv_value(shop: Checkout) -> None:

@@ -72,6 +72,24 @@ def test_a_package_script_that_cannot_be_served_is_told_the_command_that_works(s
     assert _judge(shop, str(caught.value.hint).split("`")[-2]) == SILENT
 
 
+@pytest.mark.posix("the shim")
+@pytest.mark.parametrize(
+    ("script", "expected"),
+    [
+        ('export PATH="$HOME/.docker/bin:$PATH"\ndocker compose up', WARNED),
+        ("DOCKER=/usr/bin/docker\n${DOCKER} compose up", WARNED),
+        ('export PATH="$PATH:/opt/bin"\ndocker compose up', SILENT),
+        ('export PATH="./bin:$PATH"\ndocker compose up', SILENT),
+        ("sudo apt-get install docker-compose-plugin\ndocker compose up", SILENT),
+        ("ssh server sudo docker compose up", SILENT),
+    ],
+)
+def test_a_script_is_doubted_if_it_may_go_around_the_shim(shop: Checkout, script: str, expected: str) -> None:
+    files = {"compose.yaml": _COMPOSE["compose.yaml"], "up.sh": script}
+    shop.add(_FILES | files, "compose-env-file dotenv", toml=PRODUCTION)
+    assert _judge(shop, "./up.sh") == expected
+
+
 def test_no_command_is_doubted_for_compose_if_no_script_starts_it(shop: Checkout) -> None:
     files = {"compose.yaml": _COMPOSE["compose.yaml"], "Makefile": "migrate:\n\t./migrate"}
     shop.add(_FILES | files, "compose-env-file dotenv", toml=PRODUCTION)
@@ -177,6 +195,7 @@ def test_honcho_is_refused_until_it_is_given_the_profile_s_file(shop: Checkout, 
             {"compose.yaml": _COMPOSE["compose.yaml"], "up.sh": "docker compose up"},
             os.name == "nt",
         ),
+        ("dotenv compose-env-file", {"compose.yaml": f"include: [a.yaml]\n{_COMPOSE['compose.yaml']}"}, True),
         ("dotenv shell", {".envrc": "dotenv"}, False),
         ("make", {"Makefile": "include .env\nDEBUG = own"}, False),
     ],

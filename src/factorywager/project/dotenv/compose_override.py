@@ -27,7 +27,7 @@ from factorywager.project.survey.scripts.compose_command import ComposeCommand, 
 from factorywager.system.files.private import make_private_directory
 from factorywager.system.files.writing import write_atomically
 
-from .compose import has_own_copy
+from .compose import has_own_copy, simplify_compose_file
 from .layout import DotenvLayout
 
 # The other subcommands create no container, and show no variable.
@@ -165,8 +165,8 @@ def _find_default_files(folder: str) -> list[str]:
 
 
 def _parse_file(path: str, origin: str) -> list[ComposeService]:
-    text = read_text(path)
-    if not text or any(word in f"\n{text}" for word in ("\ninclude:", "!reset", "!override")):
+    text = simplify_compose_file(read_text(path))
+    if not text:
         raise UncertainError
     try:
         return parse_services(origin, text)

@@ -12,6 +12,7 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import format_path, get_current_directory, make_relative_path
 from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.compose import (
+    has_unreadable_file,
     is_passed_by_compose,
     is_read_in_container,
     list_involved_loaders,
@@ -185,7 +186,7 @@ class FileReaders:
         request = self._request
         paths = self._container_scripts[loader.is_compose]
         is_for_shell = not request.argv and not request.is_for_run
-        if not paths and not is_for_shell:
+        if not paths and not is_for_shell and not (request.is_dry_run and has_unreadable_file(layout)):
             return None
         if loader.is_env_file and is_passed_by_compose(layout, name, request.argv, request.environment):
             return None

@@ -13,6 +13,7 @@ from factorywager.project.dotenv.app_environments import encode_dropped
 from factorywager.project.dotenv.overriding import select_differing
 from factorywager.project.dotenv.settings import is_restricted
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE, TURBO
+from factorywager.project.dotenv.values import collect_dependencies, has_plaintext_secret
 
 from .profile_overrides import ProfileOverrides, ServedNames
 from .routing import has_turborepo
@@ -128,7 +129,7 @@ class ProfileDelivery:
             return False
         from factorywager.project.dotenv.compose import starts_only_app
 
-        return not starts_only_app(self._request.argv) and not self._router.is_tooling
+        return (has_env_file or not starts_only_app(self._request.argv)) and not self._router.is_tooling
 
     @cached_property
     def _turbo(self) -> TurboConfig | None:
@@ -158,7 +159,9 @@ class ProfileDelivery:
         from factorywager.project.dotenv.turbo_filter import drops
 
         dropped = self._list_dropped(settings)
-        self._dropped |= {name: settings[name] for name in dropped if self._request.may_deliver(name)}
+        # No task reads a file without that loader, so none had the secrets in its lines.
+        passed = [name for name in dropped if TURBO in layout.table.loaders or not _has_secret(layout, name)]
+        self._dropped |= {name: settings[name] for name in passed if self._request.may_deliver(name)}
         if self._dropped:
             self.overrides.preloaded.add(LOADERS["dotenv"])
         if self._dropped or self.overrides.carriers:
@@ -195,6 +198,13 @@ class ProfileDelivery:
             names = [name for name in names if name not in request.environment]
         report = UndeliveredReport(self._resolver, layout, request, self._router, delivered, served)
         report.report(names, obstacle, is_member=is_member)
+
+
+def _has_secret(layout: DotenvLayout, name: str) -> bool:
+    """Whether a setting is built from a declared variable, or has a secret that the import has left."""
+    parts = collect_dependencies(layout, [name])
+    lines = filter(None, map(layout.find_line, parts))
+    return not parts.isdisjoint(layout.table.variables) or any(has_plaintext_secret(layout, line) for line in lines)
 
 
 def _list_unmet(layout: DotenvLayout, values: Mapping[str, str]) -> list[str]:

@@ -175,12 +175,12 @@ class ProfileOverrides:
 
         step = self._router.compose_step
         is_typed = step is not None and not step.calls
-        if not (self._change_command(wanted, environment) if is_typed else self._add_shims(layout, wanted)):
+        if not (self._change_command(wanted, environment) if is_typed else self._add_shims(wanted)):
             return False
         self._for_containers = wanted
         for name, carrier in carriers.items():
             self._set_carrier(carrier, name, values[name])
-        return True
+        return is_typed or self._is_shim_enough(layout)
 
     def _change_command(self, wanted: Sequence[ContainerValues], environment: Mapping[str, str]) -> bool:
         from factorywager.project.dotenv.compose_override import UncertainError, add_override
@@ -192,19 +192,23 @@ class ProfileOverrides:
             return False
         return True
 
-    def _add_shims(self, layout: DotenvLayout, wanted: Sequence[ContainerValues]) -> bool:
-        """Stand in for `docker` below the command, unless a script may go around ``PATH``."""
+    def _is_shim_enough(self, layout: DotenvLayout) -> bool:
+        """Whether no script may go around ``PATH``. A dry run also warns in place of the shim itself."""
+        from factorywager.project.dotenv.compose import has_unreadable_file, may_bypass_path
+
+        if self._request.is_dry_run and has_unreadable_file(layout):
+            return False
+        return not any(map(may_bypass_path, [*layout.nearby.scripts.values(), self._router.command_text]))
+
+    def _add_shims(self, wanted: Sequence[ContainerValues]) -> bool:
+        """Stand in for `docker` below the command. An agent's sandbox lacks the folder."""
         import json
 
-        from factorywager.project.dotenv.compose import may_bypass_path
         from factorywager.project.dotenv.compose_shim import write_shims
 
         request = self._request
-        scripts = [*layout.nearby.scripts.values(), self._router.script_text, " ".join(request.argv)]
-        if request.is_for_agent or any(map(may_bypass_path, scripts)):
-            return False
-        if request.is_dry_run:
-            return os.name != "nt"
+        if request.is_for_agent or request.is_dry_run:
+            return request.is_dry_run and os.name != "nt"
         folder = write_shims(request.environment.get("PATH", os.defpath))
         if folder is None:
             return False
