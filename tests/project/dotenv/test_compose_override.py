@@ -102,7 +102,7 @@ def test_compose_gets_the_profile_below_a_script(shop: Checkout, compose, script
     variables = delivered.environment
     variables |= {"PATH": f"{variables[COMPOSE_SHIMS_VARIABLE]}:{variables['PATH']}", "HOME": os.environ["HOME"]}
     done = subprocess.run(["/bin/sh", "up.sh"], env=variables, capture_output=True, check=True)
-    assert (b"warning: a container may take settings from .env" in done.stderr) == is_warned
+    assert (b"warning: a container may take ONLY, HOST, NOTE, PORT from .env" in done.stderr) == is_warned
     assert is_warned or list_environments(done.stdout) == EXPECTED
 
 

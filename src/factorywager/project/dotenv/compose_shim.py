@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 import shutil
 import signal
 import sys
+from collections.abc import Sequence
 from typing import Final, NoReturn
 
 from factorywager.errors import FactoryWagerError, join_hint
@@ -22,10 +24,6 @@ _PROGRAMS: Final = ("docker", "docker-compose", "podman", "podman-compose")
 _PACKAGES: Final = os.path.abspath(os.path.join(__file__, *[os.pardir] * 4))
 _CODE: Final = f"import sys; sys.path.append(sys.argv.pop(1)); from {__name__} import run_shim; run_shim()"
 _NOT_FOUND: Final = 127
-_UNCERTAIN: Final = (
-    "warning: a container may take settings from .env, not from the profile; `fw` cannot read these Compose files, "
-    "so list each setting under the service's `environment`, without a value\n"
-)
 
 
 def write_shims(path: str) -> str | None:
@@ -50,6 +48,19 @@ def write_shims(path: str) -> str | None:
     return folder if all(os.access(shim, os.X_OK) for shim in shims) else None
 
 
+def _warn_of_unlisted(argv: Sequence[str], names: Sequence[str]) -> None:
+    """Name the variables that the files of a command do not mention, if their services are not known."""
+    from factorywager.formats.compose import DEFAULT_FILES
+    from factorywager.project.survey.files import read_text
+
+    words = re.findall(r"\w+", "\n".join(read_text(word.rpartition("=")[2]) for word in (*argv, *DEFAULT_FILES)))
+    if unlisted := [name for name in names if name not in words]:
+        sys.stderr.write(
+            f"warning: a container may take {', '.join(unlisted)} from .env, not from the profile; `fw` cannot read "
+            "these Compose files, so list each one, without a value, in the service's `environment`\n"
+        )
+
+
 def run_shim() -> NoReturn:
     """Become the real program. A Compose command gets the file that passes the profile's values on."""
     from .compose_override import ContainerValues, UncertainError, add_override
@@ -64,7 +75,7 @@ def run_shim() -> NoReturn:
     try:
         argv = add_override(argv, argv, wanted, os.environ)
     except UncertainError:
-        sys.stderr.write(_UNCERTAIN)
+        _warn_of_unlisted(argv, [name for values in wanted for name in values.carriers])
     except FactoryWagerError as error:
         sys.stderr.write(f"error: {join_hint(error)}\n")
         sys.exit(error.exit_status)
