@@ -10,6 +10,7 @@ import shutil
 import signal
 import sys
 from collections.abc import Sequence
+from itertools import filterfalse
 from typing import Final, NoReturn
 
 from factorywager.errors import FactoryWagerError, join_hint
@@ -49,15 +50,16 @@ def write_shims(path: str) -> str | None:
 
 
 def _warn_of_unlisted(argv: Sequence[str], names: Sequence[str]) -> None:
-    """Name the variables that the files of a command do not mention, if their services are not known."""
-    from factorywager.formats.compose import DEFAULT_FILES
+    """Name the variables that no additional file of a command lists, if its services are not known."""
+    from factorywager.formats.compose import is_default_file
     from factorywager.project.survey.files import read_text
 
-    words = re.findall(r"\w+", "\n".join(read_text(word.rpartition("=")[2]) for word in (*argv, *DEFAULT_FILES)))
+    paths = filterfalse(is_default_file, (word.rpartition("=")[2] for word in argv))
+    words = re.findall(r"(?<![${\w])\w+", "\n".join(map(read_text, paths)))
     if unlisted := [name for name in names if name not in words]:
         sys.stderr.write(
             f"warning: a container may take {', '.join(unlisted)} from .env, not from the profile; `fw` cannot read "
-            "these Compose files, so list each one, without a value, in the service's `environment`\n"
+            "these Compose files, so list each one, without a value, under `environment` in a file that `-f` adds\n"
         )
 
 
