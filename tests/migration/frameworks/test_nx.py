@@ -76,7 +76,7 @@ def test_a_staging_build_gets_staging_s_secret_and_tests_get_their_own(command, 
         assert values["NODE_OPTIONS"] == OPTIONS["NODE_OPTIONS"]
         return [values["SHOP_DB_PASSWORD"], values["SHOP_DATABASE_URL"]]
 
-    for mode, options in (("staging", ["--profile", "staging"]), ("production", [])):
+    for mode, options in (("staging", ["--profile", "default,staging"]), ("production", [])):
         password = project.secrets[f"{folder}.env.{mode}", "SHOP_DB_PASSWORD"]
         assert read("build", *options) == [password, f"postgres://app:{password}@localhost/shop"]
     assert read("test") == ["test", "test"]
