@@ -126,6 +126,12 @@ def test_a_line_with_a_secret_passes_turborepo_only_if_a_task_loads_its_file(sho
     assert list(json.loads(dropped)[0]) == names
 
 
+def test_a_secret_that_is_escaped_for_the_preload_is_masked(shop: Checkout) -> None:
+    shop.add({".env": "KEY=typed"}, f"{NEXT} turbo", declare={"KEY": ""}, toml=PRODUCTION)
+    shop.store("shop/production/key", "li$ve")
+    assert r"li\$ve" in shop.deliver("app", profiles="production").delivery.list_secrets_to_mask(()).values()
+
+
 def test_run_with_a_profile_at_the_root_does_not_export_an_app_s_plaintext_dotenv_value(shop: Checkout) -> None:
     shop.add({".env": "A=a # comment"}, PYTHON, members=["web"], toml=PRODUCTION)
     shop.add({".env": "KEY=typed"}, PYTHON, folder="web", declare={"KEY": ""}, toml=PRODUCTION)

@@ -104,12 +104,13 @@ class ProfileDelivery:
     def _select(self, layout: DotenvLayout, delivered: Mapping[str, str]) -> dict[str, str]:
         """Return the profile's variables that the program gets. One that the caller has set has the caller's value."""
         request = self._request
-        available = {**self._callers, **delivered}
+        callers = {name: value for name, value in self._callers.items() if not is_restricted(name)}
+        available = {**callers, **delivered}
         declared = self._resolver.manifest.declarations
         return {
             name: available[name]
             for name in _list_names(layout)
-            if name in available and not is_restricted(name)
+            if name in available
             if request.may_deliver(name) or (request.is_for_agent and name not in (*declared, *layout.table.variables))
         }
 

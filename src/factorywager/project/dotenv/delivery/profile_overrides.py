@@ -132,7 +132,7 @@ class ProfileOverrides:
     def serve_tools(
         self, layout: DotenvLayout, values: Mapping[str, str], environment: Mapping[str, str]
     ) -> ServedNames:
-        """Have make, foreman and Compose take these values from the plain variables.
+        """Have make and foreman take these values from the plain variables.
 
         Args:
             environment: all of the program's variables so far.
