@@ -603,25 +603,16 @@ def read_silently(shell, line):
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_plain_dotenv", [pytest.param(False, marks=pytest.mark.smoke), True])
-def test_a_refused_container_gets_the_profiles_setting_after_the_advised_edit(tmp_path, has_plain_dotenv):
+def test_a_container_gets_the_profiles_setting_without_an_edit(tmp_path, has_plain_dotenv):
     compose = require_compose()
     files = {**SETTINGS, "compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
     if has_plain_dotenv:
         files["package.json"] = '{"dependencies": {"dotenv": "17"}}'
     shell = import_project(tmp_path, files)
-    hint = read_refusal(shell, f"run --profile production -- {compose} up")
+    shell.require_success(f"fw run --profile production -- {compose} config")  # which may make a line yield
 
-    options = ""
-    if has_plain_dotenv:
-        assert "without a value, in the service's `environment` in compose.production.yaml" in hint
-        (shell.root / "compose.production.yaml").write_text("services:\n  app:\n    environment: [DEBUG]\n")
-        options = "-f compose.yaml -f compose.production.yaml"
-    else:
-        assert "NAME=${NAME:-VALUE}" in hint
-        shell.require_success("sed -i 's/^DEBUG=true/DEBUG=${DEBUG:-true}/' .env")
-
-    for profile, chosen, token, debug in (("production", options, LIVE, "false"), ("default", "", TOKEN, "true")):
-        text = read_silently(shell, f"run --profile {profile} -- {compose} {chosen} config --format json")
+    for profile, token, debug in (("production", LIVE, "false"), ("default", TOKEN, "true")):
+        text = read_silently(shell, f"run --profile {profile} -- {compose} config --format json")
         assert json.loads(text)["services"]["app"]["environment"] == {"API_TOKEN": token, "DEBUG": debug}
 
 
@@ -647,11 +638,13 @@ def test_a_refused_python_app_gets_the_profiles_setting_after_the_advised_edit(t
         {"a.js": 'require("dotenv").config()', "package.json": '{"dependencies": {"dotenv": "17"}}'} if advice else {}
     )
     shell = import_project(tmp_path, {**SETTINGS, **others, "requirements.txt": "python-dotenv\n", "app.py": app})
+    shell.require_success("git add -f .env; git commit -qm Track")  # so that no line yields by itself
     start = f"-- {sys.executable} app.py"
     hint = read_refusal(shell, f"run --profile production {start}")
 
     if advice:
-        assert f"in app.py, {advice}" in hint
+        assert "in app.py would get DEBUG" in hint
+        assert advice in hint
         (shell.root / "app.py").write_text(app.replace(code.splitlines()[0], fixed))
         ((old, new),) = re.findall(r'replace ("\S+") with ("\S+") in factorywager.toml', hint)
         shell.require_success(f"sed -i 's/{old}/{new}/' factorywager.toml")

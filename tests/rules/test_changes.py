@@ -388,8 +388,15 @@ def test_delete_in_a_profile_removes_the_variable_from_that_profiles_dotenv_file
     assert "API_TOKEN" not in (ann.directory / ".env.production").read_text()
 
 
-@pytest.mark.parametrize("name", ["NEW_TOKEN", "MAIL_PASSWORD"])
-def test_set_warns_if_the_loader_cannot_read_the_profile_s_value(ann, name):
+def test_set_is_silent_if_the_line_will_yield_to_the_profile_s_value(ann):
+    import_shop(ann, "dotenv_values", production=f"API_TOKEN={OTHER}\n")
+    assert list_warnings(ann.fw("set MAIL_PASSWORD --profile production", stdin=NEW)) == []
+    code = "import dotenv; print(dotenv.dotenv_values('.env')['MAIL_PASSWORD'])"
+    assert ann.fw("run --profile production -- python -c", code).text == f"{NEW}\n"
+
+
+def test_set_warns_if_the_loader_cannot_read_the_profile_s_value(ann):
+    name = "NEW_TOKEN"
     import_shop(ann, "dotenv_values", production=f"API_TOKEN={OTHER}\n")
     (warning,) = list_warnings(ann.fw(f"set {name} --profile production", stdin=NEW))
     assert f"takes {name} from .env, not from production" in warning

@@ -7,6 +7,8 @@ import sys
 
 import pytest
 
+from harness.loaders import require_compose
+
 from .situations import write_project
 from .team_offer import commit
 from .user import User
@@ -44,20 +46,16 @@ def _clone_on_server(tmp_path, files):
     return server
 
 
-@pytest.mark.parametrize(
-    ("files", "hint"),
-    [({}, "run `fw setup --profile production`"), ({"Makefile": "include .env\n"}, "from .env.production to the end")],
-)
-def test_compose_does_not_start_a_servers_container_without_a_setting(tmp_path, files, hint):
+@pytest.mark.parametrize("files", [{}, {"Makefile": "include .env\n"}])
+def test_a_servers_container_gets_a_setting_that_its_dotenv_lacks(tmp_path, files):
     server = _clone_on_server(tmp_path, {**_COMPOSE_FILES, **files})
     server.fw("setup --profile production")
     with (server.directory / ".env.production").open("a") as file:
         file.write("REGION=eu\n")
 
-    refused = server.fw("run --profile production -- docker compose up", status=12).err
-    assert "the web container would not get" in refused
-    assert hint in " ".join(refused.split())
-    assert server.fw("run --profile production -- printenv REGION").text == "eu\n"
+    config = server.fw(f"run --profile production -- {require_compose()} config --format json").json()
+    variables = config["services"]["web"]["environment"]
+    assert (variables["REGION"], variables["HOST"]) == ("eu", "live")
 
 
 def test_compose_starts_a_servers_container_whose_app_loads_the_profiles_file(tmp_path):

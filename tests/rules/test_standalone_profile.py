@@ -24,9 +24,8 @@ def remove_inherits(command):
 
 def test_check_names_a_loader_that_keeps_developments_host(shop):
     remove_inherits(shop)
-    assert (
-        "takes DB_HOST from .env, not from production" in shop.fw(f"check {PRODUCTION}", status=None).err
-    )  # a warning
+    (shop.directory / ".env.production").write_text("DB_HOST=\n")  # for which no line can yield
+    assert "takes DB_HOST from .env, not from production" in shop.fw(f"check {PRODUCTION}", status=12).err
 
 
 def test_the_profiles_missing_file_is_noticed(shop):

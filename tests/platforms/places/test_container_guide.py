@@ -85,17 +85,14 @@ def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project
     assert shop.read_values("fw run --") == read_plaintext(engine, files)
 
 
-def test_run_warns_if_a_mounted_project_would_miss_a_profiles_settings(shop):
+def test_a_mounted_project_gets_a_profiles_settings(shop):
     import_listed(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING, ".env.test": "MAIL=memory\n"})
     import_files(shop, {".env.staging": f"API_TOKEN={OTHER}\nMAIL=relay\n"}, ".env.staging")
     start = "fw run --profile staging --"
-    assert "the container takes MAIL from .env, not from staging" in shop.shell(f"{start} docker compose ps").err
     assert shop.shell(f"{start} true").err == ""
-    write(shop, {"compose.staging.yaml": "services:\n  app:\n    environment:\n      MAIL:\n"})
     _, tests = shop.read_values("fw run --")
     assert tests["MAIL"] == "memory"
-    run = RUN.replace("compose", "compose -f compose.yaml -f compose.staging.yaml")
-    done = shop.shell(f"{start} {run} python app.py")
+    done = shop.shell(f"{start} {RUN} python app.py")
     values = json.loads(done.out)
     assert (values["API_TOKEN"], values["MAIL"]) == (OTHER, "relay")
     assert "warning:" not in done.err

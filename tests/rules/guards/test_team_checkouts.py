@@ -15,10 +15,11 @@ from factorywager.errors import BestPracticeWarning, StorageFullError
 from factorywager.flow.blocking import run
 from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.operations import Operations
-from factorywager.project.dotenv.delivery.hook_delivery import StartHookDelivery
+from factorywager.project.dotenv.delivery.deliver import deliver
 from factorywager.project.dotenv.request import DeliveryRequest
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.project.process_environment import set_variables
+from factorywager.project.start_hooks.omissions import HookOmissions
 from factorywager.stores.registry import open_store
 from harness.colleagues import DEVELOPMENT, LIVE
 from rules.local_team import NEW, OTHER, PRODUCTION, load_team
@@ -117,7 +118,7 @@ def test_start_hook_warns_of_a_plaintext_dotenv_value_only_until_the_import_is_u
         closing(Operations(open_store())) as operations,
         closing(open_resolver(operations, load_project(str(team.directory)))) as resolver,
     ):
-        run(StartHookDelivery(resolver, DeliveryRequest({}, warnings.append)).compute_variables({}))
+        run(deliver(resolver, DeliveryRequest({}, warnings.append), {}, omissions=HookOmissions()))
     assert len(warnings) == warning_count
 
 

@@ -20,7 +20,7 @@ from factorywager.project.dotenv.compose import (
     may_start_scripts,
 )
 from factorywager.project.dotenv.overriding import can_yield, find_taken_file, prefers_base_file
-from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE
+from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE, PYTHON
 from factorywager.project.survey.files import TEST_WORD, is_makefile
 from factorywager.project.survey.script_loads import ScriptLoad, find_loads, find_text_reader, names_file
 
@@ -38,6 +38,11 @@ _KEEP_IN_SHELL: Final = (
     'load the file with `saved=$(export -p); set -a; . ./{file}; set +a; eval "$saved"`, so that the environment wins'
 )
 _WRITE_DEFAULT: Final = "write each line there as NAME=${NAME:-VALUE}, with its present value"
+# By runtime, the loader that prefers the environment, and the code that makes a parsed file do so.
+_ORDINARY_USES: Final = {
+    NODE: ("dotenv", "{ ...parsed, ...process.env }"),
+    PYTHON: ("python-dotenv", "{**dotenv_values(), **os.environ}"),
+}
 _THE_COMMAND: Final = "the command"  # in place of a script's path
 _SHELL: Final = LOADERS["shell"]
 
@@ -250,18 +255,18 @@ class FileReaders:
     def _advise_on_loader(self, loader: DotenvLoader, name: str) -> str:
         layout = self._layout
         own_file = layout.find_primary_file(name)
-        is_written = own_file is not None and own_file.mode is not None and not layout.is_overridden_by_entry(name)
+        is_stored = own_file is None or own_file.lines[name].refers_to_store or layout.is_overridden_by_entry(name)
         if loader.is_make:
             return "start it as `fw run -- make`, and leave the variable to that file in the makefile"
-        if loader.is_procfile_runner and is_written and own_file is not None:
+        if loader.is_procfile_runner and own_file is not None and not is_stored:
             return f"give it both files, as in `-e .env,{make_relative_path(own_file.path, get_current_directory())}`"
-        if loader.is_tool or loader.is_procfile_runner or not (is_written or loader.overrides):
+        if loader.is_tool or loader.is_procfile_runner or (is_stored and not loader.overrides):
             return self._advise_export()
         if loader.runtime is None:
             return "have Viper prefer the environment with `AutomaticEnv()`, and give each variable a line"
 
-        change = "remove the `override` option" if loader.overrides else "let the environment win over the result"
-        ordinary = "dotenv" if loader.runtime == NODE else "python-dotenv"
+        ordinary, merged = _ORDINARY_USES[loader.runtime]
+        change = "remove the `override` option" if loader.overrides else f"use `{merged}`"
         return f'{change}; then replace "{loader.name}" with "{ordinary}" in factorywager.toml'
 
 
