@@ -155,7 +155,11 @@ MORE_ALONE = {
     ),
     "already set": Case([], "fw setup API_TOKEN --profile production", "already set", ONLY_PRODUCTION, recheck=None),
     "still inherited": Case(
-        [PRODUCTION], "fw delete API_TOKEN", "still has a value", recheck="fw list --all", after="api"
+        ["export FACTORYWAGER_PROFILE=default,production"],
+        "fw delete API_TOKEN",
+        "still has a value",
+        recheck="fw list --all",
+        after="api",
     ),
     "committed": Case(leak(TOKEN), "fw scan .", "may have leaked", ONLY_DEFAULT),
     "committed, beside the shell's profile": Case(
