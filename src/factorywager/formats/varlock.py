@@ -1,0 +1,41 @@
+"""Recognize the function calls in a dotenv file that varlock reads (varlock.dev, "@env-spec").
+
+Plugins add functions, so no list of names is complete. But varlock takes every unquoted ``name(…)`` for a call, and
+fails if it does not know the name, so no password in such a file looks like one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from factorywager.detection.lazy_pattern import LazyPattern
+
+from .found import FoundValue, ValueOrigin
+
+SCHEMA_NAME: Final = ".env.schema"
+CALL: Final = ValueOrigin("a function call of varlock", is_external=True)
+
+_DECORATOR: Final = LazyPattern(r"(?m)^[ \t]*#[ \t]*@[a-z]", "@")
+_CALL: Final = LazyPattern(r"(?s)[A-Za-z]\w*\((?:.*\))?", "(")  # the arguments may start on the next line
+
+
+def mark_calls(raw: bytes, found_values: Sequence[FoundValue], schema: str) -> list[FoundValue]:
+    """Mark the calls among a dotenv file's values as values that must stay.
+
+    Args:
+        schema: the text of ``.env.schema`` beside the file; empty if there is none.
+    """
+    marked = []
+    for value in found_values:
+        written = b"".join(raw[slot.begin : slot.end] for slot in value.slots[-1:]).decode(errors="replace")
+        marked.append(value._replace(origin=CALL) if is_call(written, schema) else value)
+    return marked
+
+
+def is_call(written: str, schema: str) -> bool:
+    """Whether varlock takes a line's value, as it is written with any quotes, for a call; see `mark_calls`."""
+    if not _CALL.fullmatch(written):
+        return False
+    # dotenv-extended has a file of that name too, but without decorators.
+    return _DECORATOR.search(schema) is not None
