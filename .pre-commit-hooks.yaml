@@ -4,6 +4,7 @@
   description: Block the commit if the staged changes contain a secret from your FactoryWager store.
   entry: factorywager scan --hook pre-commit
   language: python
+  language_version: python3.15
   additional_dependencies: [".[scan]"]
   stages: [pre-commit, pre-merge-commit]
   pass_filenames: false
@@ -13,6 +14,7 @@
   description: Block the commit if its message contains a secret from your FactoryWager store.
   entry: factorywager scan --hook commit-msg
   language: python
+  language_version: python3.15
   additional_dependencies: [".[scan]"]
   stages: [commit-msg]
   always_run: true
@@ -21,6 +23,7 @@
   description: Block the push if a commit contains a secret from your FactoryWager store.
   entry: factorywager scan --hook pre-push
   language: python
+  language_version: python3.15
   additional_dependencies: [".[scan]"]
   stages: [pre-push]
   pass_filenames: false

@@ -26,6 +26,27 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
+_OLD_PYTHON_ERROR = """\
+error: factorywager requires a different Python: {version} not in '>=3.15'
+hint: install Python 3.15 from https://www.python.org/downloads/, or with `uv python install 3.15`. Then:
+  for pip, delete the virtual environment, and create it with `python3.15 -m venv` (on Windows, `py -3.15 -m venv`)
+  for pipx, add `--python python3.15`"""
+
+
+def _reject_old_python() -> None:
+    """pip before 24.2 first tries every old version of every dependency, for minutes.
+
+    The error has pip's own wording, after which pipx looks for another Python.
+    """
+    if sys.version_info >= (3, 15) or os.environ.get("PIP_IGNORE_REQUIRES_PYTHON"):
+        return
+    # Only pip sets these. uv may build with any Python, and then chooses one that fits the result.
+    if "PIP_BUILD_TRACKER" in os.environ or "PIP_REQ_TRACKER" in os.environ:
+        sys.exit(_OLD_PYTHON_ERROR.format(version=".".join(map(str, sys.version_info[:3]))))
+
+
+_reject_old_python()  # before build.py, which needs Python 3.9
+
 _ROOT = Path(__file__).resolve().parent
 _BUILD = runpy.run_path(str(_ROOT / "src/factorywager/model/build.py"))
 _RECORD = _BUILD["BUILD_FILE"]

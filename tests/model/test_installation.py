@@ -49,13 +49,14 @@ def _came(info: Path, **said: Any) -> None:
 
 
 PIP = f"run: {shlex.quote(sys.executable)} -m pip install"
+PIPX = f"run: pipx install --python {shlex.quote(sys._base_executable)}"
 
 
 @pytest.mark.parametrize(
     ("owner", "install"),
     [
         (None, PIP),
-        ("pipx_metadata.json", "run: pipx install --force"),
+        ("pipx_metadata.json", f"{PIPX} --force"),
         ("uv-receipt.toml", "run: uv tool install --compile-bytecode --force"),
     ],
 )
@@ -151,9 +152,7 @@ def test_hint_for_an_externally_managed_python_does_not_use_pip(place: Path, mon
     monkeypatch.setattr(installation, "_is_externally_managed", lambda: True)
     assert installation.format_extra_hint("team") == "install pyrage with your system's package manager"
     _came(place, url="https://example.com/a.whl", archive_info={})
-    assert (
-        installation.format_extra_hint("team") == "run: pipx install 'factorywager[team] @ https://example.com/a.whl'"
-    )
+    assert installation.format_extra_hint("team") == f"{PIPX} 'factorywager[team] @ https://example.com/a.whl'"
 
 
 def test_no_source_file_suggests_installing_factorywager_by_name_from_an_index() -> None:
@@ -168,7 +167,4 @@ def test_global_install_hint_names_the_path_that_the_package_was_installed_from(
     assert installation.format_global_install_hint() == "install factorywager with pipx or `uv tool install`"
     _came(place, url=place.parent.as_uri(), dir_info={})
     path = shlex.quote(f"{place.parent}[cli]")
-    assert (
-        installation.format_global_install_hint()
-        == f"run: pipx install {path}, or: uv tool install --compile-bytecode {path}"
-    )
+    assert installation.format_global_install_hint() == f"{PIPX} {path}, or: uv tool install --compile-bytecode {path}"

@@ -413,7 +413,7 @@ def test_scan_hooks_work_under_the_pre_commit_framework(repository: Repository, 
     hooks = yaml.safe_load(manifest.read_text())
     config = ["repos:", "- repo: local", "  hooks:"]
     for hook in hooks:
-        for name in ("language", "additional_dependencies", "entry"):
+        for name in ("language", "language_version", "additional_dependencies", "entry"):
             entry = hook.pop(name)
         entry = entry.replace("factorywager", f"{sys.executable} -P -m factorywager", 1)
         config.append(f"  - {json.dumps({**hook, 'language': 'system', 'entry': entry})}")

@@ -27,9 +27,9 @@ def test_client_prints_the_reinstall_command_if_its_python_is_missing(tmp_path: 
         return done.returncode, done.stderr
 
     repairs = {
-        "pyvenv.cfg": "-m venv",
+        "pyvenv.cfg": "python3.15 -m venv",
         "uv-receipt.toml": "uv tool install --compile-bytecode",
-        "pipx_metadata.json": "pipx reinstall fac",
+        "pipx_metadata.json": "pipx reinstall factorywager --python python3.15",
     }
     for mark, repair in repairs.items():
         (root / mark).touch()

@@ -102,14 +102,14 @@ static int report_lost_python(void) {
                     "Your secrets are safe: they are not kept there.\n", root);
     const char *package = strrchr(root, '/') ? strrchr(root, '/') + 1 : root;
     if (exists(root, "pipx_metadata.json"))
-        fprintf(stderr, "hint: run `pipx reinstall %s`\n", package);
+        fprintf(stderr, "hint: run `pipx reinstall %s --python python3.15`, or name a later Python\n", package);
     else if (exists(root, "uv-receipt.toml"))
         fprintf(stderr, "hint: run `uv tool install --compile-bytecode --force SOURCE`, "
                         "with the path or URL that you installed from "
                         "(see uv-receipt.toml in that directory)\n"); /* `uv tool upgrade` no longer finds it */
     else
-        fprintf(stderr, "hint: in that directory, run `rm bin/python* && python3 -m venv .`, then install FactoryWager "
-                        "again with bin/pip, from the same source as before\n");
+        fprintf(stderr, "hint: in that directory, run `rm bin/python* && python3.15 -m venv .`, or use a later Python; "
+                        "then install FactoryWager again with bin/pip, from the same source as before\n");
     return 1;
 }
 
