@@ -228,7 +228,7 @@ def test_commands_that_need_plaintext_reject_the_file(command: CommandLine, line
     assert (command.directory / ".env").read_bytes() == before
 
 
-@pytest.mark.parametrize("value", ["Xk29 #fjq8Zm", "Xk29 # fjq", '"Xk29"', "Xk29\\nfjq", "Xk29 ", "Xk29${HOME}"])
+@pytest.mark.parametrize("value", ["Xk29 #fjq8Zm", "Xk29 # fjq", "Xk29\\nfjq", "Xk29 ", "Xk29${HOME}"])
 def test_migrate_from_stdin_reports_sops_values_that_dotenv_parsing_would_alter(
     command: CommandLine, value: str
 ) -> None:
@@ -238,6 +238,14 @@ def test_migrate_from_stdin_reports_sops_values_that_dotenv_parsing_would_alter(
     if "if this is sops output" not in done.err:
         command.fw("get db-password", status=3)
     assert "PLAIN" not in done.err
+
+
+def test_import_skips_a_value_that_dotenvx_has_encrypted_too(command: CommandLine) -> None:
+    _encrypt(
+        command, ".env", "DB_PASSWORD=Xk29(8Zm)\nAPI_TOKEN=DOTENV-CIPHERTEXT-3-SECP256K1-AES256GCM-034f9bb705-BMx3\n"
+    )
+    assert "skipped API_TOKEN: it is encrypted by dotenvx" in command.fw("import", status=20).err
+    assert _run(command) == {"DB_PASSWORD": "Xk29(8Zm)"}
 
 
 @pytest.mark.long

@@ -266,6 +266,9 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
     what = describe_indirect_value(text)
     if what is not None:
         return Judgement(None, what, must_stay=True)
+    # dotenvx finds its private key by this line.
+    if key.startswith("DOTENV_PUBLIC_KEY"):
+        return Judgement(None, PUBLIC, must_stay=True)
 
     token = identify_token(text)
     if secret is not None and not example:

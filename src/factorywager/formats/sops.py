@@ -19,8 +19,9 @@ ENCRYPTED: Final = "the file is encrypted with sops"
 _MAC: Final = re.compile(rb"""(?:\bsops_|\b)mac["']?\s{0,80}[:=]\s{0,80}["']?ENC\[AES256_GCM,""")
 _METADATA: Final = re.compile(r"(?:\A|\.)sops[._]")
 _TYPES: Final = {"yaml": rb"^sops:[ \t]*\r?$", "ini": rb"^\[sops\]", "dotenv": rb"^sops_mac="}
+_QUOTED: Final = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*\"""", re.DOTALL)
 _PIPED: Final = (
-    "if this is sops output, the value was misread, because sops treats quotes and # as part of a value and \\n as a "
+    "if this is sops output, the value was misread, because sops treats spaces and # as part of a value and \\n as a "
     "newline; pass the encrypted file to `fw secret migrate` instead"
 )
 
@@ -87,10 +88,17 @@ def flag_ambiguous(raw: bytes, found_values: Sequence[FoundValue]) -> list[Found
         return list(found_values)
     return [
         found_value._replace(remarks=(*found_value.remarks, _PIPED))
-        if sops_values.get(found_value.key, found_value.value).removesuffix("\r") != found_value.value
+        if _is_misread(found_value.value, sops_values.get(found_value.key, found_value.value).removesuffix("\r"))
         else found_value
         for found_value in found_values
     ]
+
+
+def _is_misread(value: str, sops_value: str) -> bool:
+    # fnox, varlock and Doppler quote their values, and hardly any real value starts and ends with a quote.
+    if _QUOTED.fullmatch(sops_value):
+        return False
+    return value != sops_value
 
 
 def _parse_json(raw: bytes) -> dict[str, Any] | None:

@@ -9,12 +9,19 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import CorruptError, NotFoundError
 from factorywager.flow import Deadline, Flow, Work
-from factorywager.formats import registry, sops
+from factorywager.formats import registry, sops, varlock
 from factorywager.formats.found import FoundValue
 from factorywager.model import Secret
 from factorywager.model.paths import identify_path
 from factorywager.system.files.descriptor import FileErrors
-from factorywager.system.files.reading import STDIN, FileKind, describe_path, read_user_file, read_user_file_flow
+from factorywager.system.files.reading import (
+    STDIN,
+    FileKind,
+    describe_path,
+    read_file_text,
+    read_user_file,
+    read_user_file_flow,
+)
 
 if TYPE_CHECKING:
     from factorywager.formats.found import Format
@@ -111,8 +118,13 @@ def read_value_file(
     if format_name == "dotenv" and path is not None and not strict:
         from factorywager.formats import dotenv
 
-        return ValueFile(title, path, kind, raw, dotenv.read(raw, title, os.environ, lenient=True))
-    values = kind.read(raw, title, os.environ)
+        values = dotenv.read(raw, title, os.environ, lenient=True)
+    else:
+        values = kind.read(raw, title, os.environ)
+    if kind.name == "dotenv" and any("(" in value.value for value in values):
+        schema_path = os.path.join("" if path is None else os.path.dirname(filename), varlock.SCHEMA_NAME)
+        schema = yield Work(lambda: read_file_text(schema_path, MAX_FILE_BYTES), deadline)
+        values = varlock.mark_calls(raw, values, schema)
     if path is None and kind.name == "dotenv":
         values = sops.flag_ambiguous(raw, values)
     return ValueFile(title, path, kind, raw, values)

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from factorywager.cli.secrets.declaration_rules import find_value_problem
+from factorywager.detection.indirect_values import DOTENVX_ENCRYPTED, describe_indirect_value
 from factorywager.errors import ArgumentValueError, ConflictError
 from factorywager.formats import sops
 from factorywager.migration.init.declarable import is_declarable
@@ -209,6 +210,7 @@ def _find_obstacle(found_value: FoundValue, target: ImportTarget) -> str | None:
         "it contains a NUL character": "\0" in found_value.value,
         "it is a 1Password reference (op://); store the real value with `fw set`": has_op_reference(found_value.value),
         "it is a reference (fw://)": is_reference(found_value.value),
+        f"it is {DOTENVX_ENCRYPTED}": describe_indirect_value(found_value.value) == DOTENVX_ENCRYPTED,
     }
     if obstacle := next(
         (obstacle for obstacle, applies in checks.items() if applies),

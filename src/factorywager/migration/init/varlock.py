@@ -10,12 +10,13 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
+from factorywager.formats.varlock import SCHEMA_NAME
 from factorywager.project.survey.env_reads.env_read import VARIABLE_NAME
 from factorywager.system.files.reading import decode_file_text
 
 from .foreign_manifests import ForeignDeclaration, IncludedFile
 
-VARLOCK: Final = ".env.schema"
+VARLOCK: Final = SCHEMA_NAME
 
 _ITEM: Final = re.compile(r"[ \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_.-]*)[ \t]*=[ \t]*")
 _DIVIDER: Final = re.compile(r"#[ \t]*[-=*#]{3}")

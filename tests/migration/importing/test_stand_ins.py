@@ -1,0 +1,88 @@
+"""No import stores varlock's calls or a ciphertext inside a sops file, and passwords with parentheses still move."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.detection.indirect_values import describe_indirect_value
+from factorywager.formats import dotenv, sops
+from harness.isolated import Isolated
+from harness.parts import node_home
+from harness.writers import peer
+
+from .workshop import SECRET, import_files, read, run_env
+
+_SCHEMA = "# @defaultRequired=false\n# ---\nDB_PASSWORD=\n"
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        'jsonKey($CONFIG, "db.password")',
+        'bwp("Shop/database", field=password)',
+        "protonPass(pass://Shop/database/password)",
+        "ifs(forEnv(dev), a1, b2)",
+        "kp()",
+        "bwp(database)",
+    ],
+)
+def test_a_call_is_no_value(value):
+    assert describe_indirect_value(value) == "an instruction"
+
+
+@pytest.mark.parametrize("value", ["hunter(2024)", "pass(word)", "xK9($fj2!Lq)", "aB3('x9Zq)", "q7(x(9Lm)", "Tr0ub()"])
+def test_a_password_with_parentheses_is_a_value(value):
+    assert describe_indirect_value(value) is None
+
+
+@pytest.mark.parametrize("line", ["import --all", "migrate .env --all", "import - --all"])
+def test_any_unquoted_call_stays_beside_a_varlock_schema(command, line):
+    text = f'DB_PASSWORD=ownPlugin(db2)\nAPI_TOKEN="hunter(2024)"\nAPP_SECRET={SECRET}\n'
+    (command.directory / ".env").write_text(text)
+    (command.directory / ".env.schema").write_text(_SCHEMA)
+    command.fw(line, stdin=text)
+    assert [entry["name"] for entry in command.fw("list --json").json()] == ["api-token", "app-secret"]
+
+
+@pytest.mark.parametrize("files", [{}, {".env.schema": "DB_PASSWORD=\n"}], ids=["alone", "dotenv-extended"])
+def test_a_password_with_parentheses_moves_without_varlock(command, files):
+    import_files(command, {".env": "DB_PASSWORD=hunter(2024)\n", **files})
+    assert "hunter" not in read(command, ".env")
+    assert run_env(command)["DB_PASSWORD"] == "hunter(2024)"
+
+
+def test_run_leaves_a_call_to_varlock(command):
+    import_files(command, {".env": f"HOST=if(true, a, b)\nNAME='a(b)'\nAPI_TOKEN={SECRET}\n", ".env.schema": _SCHEMA})
+    assert run_env(command) == {"NAME": "a(b)", "API_TOKEN": SECRET}
+
+
+@pytest.mark.long
+@pytest.mark.external
+@pytest.mark.linux("namespaces")
+def test_varlock_resolves_its_calls_after_an_import_and_its_export_is_piped_without_a_warning(tmp_path):
+    varlock = f"{node_home()}/bin/node {peer('varlock')}/bin/cli.js load --format env"
+    with Isolated(tmp_path) as machine:
+        machine.env |= {"DO_NOT_TRACK": "1", "FACTORYWAGER_READY": "0"}
+        for name in ("file", "pipe"):
+            machine.directory = machine.home / name
+            machine.directory.mkdir()
+            (machine.directory / ".env.schema").write_text(_SCHEMA)
+            (machine.directory / ".env").write_text(f"DB_PASSWORD=if(true, a1, b2)\nAPI_TOKEN={SECRET}\n")
+
+        piped = machine.run("sh", "-c", f"{varlock} | fw import - --yes")
+        assert (piped.status, "sops" in piped.err) == (0, False)
+        assert machine.check("fw", "get", "DB_PASSWORD") == "a1\n"
+
+        machine.directory = machine.home / "file"
+        machine.check("fw", "import", "--all")
+        assert 'DB_PASSWORD="a1"' in machine.check("fw", "run", "--", *varlock.split())
+
+
+@pytest.mark.parametrize(
+    ("written", "is_flagged"),
+    [('"a1 #b"', False), ("'a1'", False), (r'"a\"1"', False), ("a1 #b", True), ('"a1" # "b"', True), (r"a\n1", True)],
+)
+def test_a_piped_value_is_flagged_as_sops_output_unless_it_is_merely_quoted(written, is_flagged):
+    raw = f"TOKEN={written}\n".encode()
+    (value,) = sops.flag_ambiguous(raw, dotenv.read(raw, "-", {}))
+    assert any("sops" in remark for remark in value.remarks) == is_flagged
