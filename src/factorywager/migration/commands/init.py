@@ -76,6 +76,7 @@ def draft_manifest(
     service: str | None = None,
     sources: Sequence[ValueFile] = (),
     entries: Mapping[str, Ref] | None = None,
+    is_piped: bool = False,
 ) -> InitialManifest:
     """Draft a manifest for a directory.
 
@@ -84,6 +85,7 @@ def draft_manifest(
         service: the project's, if that is known.
         sources: files that a migration takes values from.
         entries: those in which it stores these values, by variable.
+        is_piped: see `build_initial_manifest`.
     """
     parent_manifest = current.manifest(session)
 
@@ -108,9 +110,8 @@ def draft_manifest(
     )
     if service is not None:
         drafts.set_entry_names(_find_legacy_names(session, service, drafts.list_places()))
-    draft = build_initial_manifest(
-        directory, drafts, service, above=None if parent_manifest is None else list(parent_manifest.declarations)
-    )
+    above = None if parent_manifest is None else list(parent_manifest.declarations)
+    draft = build_initial_manifest(directory, drafts, service, above=above, is_piped=is_piped)
     _warn_of_dropped_profiles(session, drafts, draft)
     return draft
 

@@ -70,7 +70,13 @@ def plan_manifest(
         entries = _map_entries(chosen, destination.base_service)
         sources = list_sources(chosen)
         draft = draft_manifest(
-            session, options, destination.folder, service=destination.base_service, sources=sources, entries=entries
+            session,
+            options,
+            destination.folder,
+            service=destination.base_service,
+            sources=sources,
+            entries=entries,
+            is_piped=_is_piped(sources),
         )
         declared = frozenset(entries) & draft.declarations.keys()
         others = _list_other_files(draft, destination, sources)
@@ -98,6 +104,10 @@ def plan_manifest(
     file = find_nearest_manifest(destination.folder, project.root)
     note = f"{'Would declare' if options.dry_run else 'Declared'} {', '.join(missing)} in {file.display_path}."
     return ManifestPlan(declared | missing.keys(), [file.plan_declarations(missing)], note)
+
+
+def _is_piped(sources: Sequence[ValueFile]) -> bool:
+    return any(source.path is None and source.format is not None for source in sources)  # --from-env has no format
 
 
 def _map_entries(chosen: Sequence[ChosenValue], service: str) -> dict[str, Ref]:
@@ -133,7 +143,7 @@ def write_initial_manifest(
         return ()
     from factorywager.migration.commands.init import describe_written_manifest, draft_manifest
 
-    draft = draft_manifest(session, options, destination.folder)
+    draft = draft_manifest(session, options, destination.folder, is_piped=_is_piped(sources))
     if draft.declarations:
         ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)
         session.output.note(describe_written_manifest(draft, options))
