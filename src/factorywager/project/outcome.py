@@ -39,6 +39,7 @@ class ValueOutcome(NamedTuple):
         problem: the reason why there is no value, as a clause without any part of a value.
         error: the source's own error, if it failed.
         is_from_env_source: whether the chain's ``env`` source has read the value from the variable itself.
+        is_ciphertext: whether it failed because the value is dotenvx's ciphertext; see `stored_ciphertext`.
     """
 
     declaration: Declaration
@@ -49,6 +50,7 @@ class ValueOutcome(NamedTuple):
     problem: str | None = None
     error: FactoryWagerError | None = None
     is_from_env_source: bool = False
+    is_ciphertext: bool = False
 
     @property
     def name(self) -> str:

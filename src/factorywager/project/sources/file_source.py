@@ -12,7 +12,7 @@ from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import Declaration
 
-from .source import NO_FILE, SourceAnswer
+from .source import DOTENVX_CIPHERTEXT, NO_FILE, SourceAnswer
 
 _MAX_BYTES: Final = 1 << 24  # bytes
 _ENCRYPTED_VALUE_HINT: Final = (
@@ -109,5 +109,8 @@ class FileSource:
 def _is_encrypted(text: str) -> bool:
     from factorywager.detection.indirect_values import describe_indirect_value
 
+    # dotenvx 3 may still decrypt it in the program's environment, so `stored_ciphertext` decides.
+    if text.startswith(DOTENVX_CIPHERTEXT.decode()):
+        return False
     description = describe_indirect_value(text.strip())
     return description is not None and description.startswith("encrypted")

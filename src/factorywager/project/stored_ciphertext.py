@@ -1,0 +1,84 @@
+"""Keep a stored ciphertext of dotenvx 3 from a program. `fw import` of version 2.0.0 took it for the secret."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from factorywager.errors import BestPracticeWarning, CorruptError, warn
+from factorywager.model.paths import format_path
+from factorywager.model.shell import quote_argument
+
+from .dotenv.syntax.file_names import is_dotenv_name, is_example
+from .dotenv.syntax.lines import index_lines
+from .hints import HintBuilder, format_project_command
+from .outcome import ValueOutcome, ValueStatus
+from .survey.files import read_folder, read_text
+
+if TYPE_CHECKING:
+    from .resolver import Resolver
+
+
+def reject_ciphertexts(
+    resolver: Resolver, outcomes: Sequence[ValueOutcome], *, is_start: bool
+) -> dict[str, ValueOutcome]:
+    """Return the failures that replace these outcomes, whose values are ciphertext, and wipe those values.
+
+    Args:
+        is_start: whether a program gets the values now. It then gets those that dotenvx may decrypt, with a warning.
+    """
+    # A line or the caller's variable would reach the program without `fw` too.
+    stored = [outcome for outcome in outcomes if resolver.dotenv.is_stored(outcome)]
+    if not stored:
+        return {}
+    manifest = resolver.manifest
+    value = f"{manifest.profiles[-1]}'s value" if manifest.has_selected_profile else "the value"
+    error = CorruptError(f"found dotenvx's ciphertext instead of {value}", hint=_advise(resolver, stored[0]))
+
+    passed = [outcome.name for outcome in stored if is_start and _may_be_decrypted(resolver, outcome.name)]
+    if passed:
+        warn(f"only dotenvx can read {', '.join(passed)}: {error.message}; {error.hint}", BestPracticeWarning)
+
+    failures = {}
+    for outcome in stored:
+        if outcome.value is not None and outcome.name not in passed:
+            outcome.value.wipe()
+            failures[outcome.name] = outcome._replace(
+                status=ValueStatus.FAILED, value=None, problem=error.message, error=error, is_ciphertext=True
+            )
+    return failures
+
+
+def _may_be_decrypted(resolver: Resolver, name: str) -> bool:
+    """dotenvx 3 decrypts a variable of its environment if its file has a line of that name, whatever the line says."""
+    manifest = resolver.manifest
+    is_users_profile = manifest.has_selected_profile and manifest.profiles[-1] in resolver.settings.profiles
+    # Without a profile, an imported line is either a comment, or gets its value under an FW_… name.
+    if name in resolver.dotenv.layout_by_variable and not is_users_profile:
+        return False
+    return bool(_list_files_with_line(resolver, name))
+
+
+def _list_files_with_line(resolver: Resolver, name: str) -> list[str]:
+    paths = []
+    for path in read_folder(resolver.project.directory).list_files(is_dotenv_name):
+        line = index_lines(read_text(path)).get(name)
+        if line is not None and line.form != "comment" and not is_example(path):
+            paths.append(path)
+    return paths
+
+
+def _advise(resolver: Resolver, outcome: ValueOutcome) -> str:
+    if outcome.name in resolver.dotenv.layout_by_variable:
+        hints = HintBuilder(resolver.settings)
+        undo = hints.format_store_command("import", "--undo", "--all")
+        again = hints.format_store_command("import", "FILE", "--force")
+        return f"run `{undo}` to put it back, then `dotenvx decrypt -f FILE` and `{again}` for each dotenv file"
+
+    # A piped import has left the encrypted file as it was.
+    profile = resolver.manifest.profiles[-1]
+    file = f".env.{profile}" if resolver.manifest.has_selected_profile else ".env"
+    path = format_path(os.path.join(resolver.project.directory, file))
+    store = format_project_command(resolver, "import", "-", "--all", "--force")
+    return f"run `dotenvx decrypt -f {quote_argument(path)} --stdout | {store}` to store the real values"
