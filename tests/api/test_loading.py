@@ -60,6 +60,7 @@ def test_load_without_a_manifest_searches_upwards_from_the_calling_script(tmp_pa
 def test_load_without_a_manifest_or_a_file_returns_false(tmp_path):
     (tmp_path / ".env").unlink()
     assert not factorywager.load()
+    assert not call_from(tmp_path / "app.py")
 
 
 @pytest.mark.posix("file owners")
