@@ -121,7 +121,6 @@ _PASSWORD_HASH: Final = LazyPattern(
 _PUBLIC: Final = LazyPattern(
     r"ssh-|ecdsa-|AAAA[BCE]3Nza|MII|MFkwEwYH|MHYwEAYH|MIGfMA0G|MCowBQYDK2|mQ[EIMG][NM]|mDME|xs[BFC][NM]|age1"
     r"|pk_(?:live|test)_|pk\.eyJ|sha(?:1|256|384|512)[:-]|hmac-sha|data:|arn:|urn:|phc_|AGE-PLUGIN-YUBIKEY-"
-    r"|DOTENV-PUBLIC-KEY-"
     r"|2\.[A-Za-z0-9+/]{22}==\||\{[A-Za-z0-9+/]{43,}={1,2}\}"  # ciphertext of Bitwarden and Maven
 )
 _IDENTIFIERS: Final = LazyPattern(

@@ -121,7 +121,7 @@ def test_piped_import_does_not_make_the_encrypted_file_a_source(shop):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("shop", [2, 3], indirect=True)
+@pytest.mark.parametrize("shop", [2, pytest.param(3, marks=pytest.mark.smoke)], indirect=True)
 def test_scan_and_checkup_report_the_private_key_but_no_ciphertext(shop):
     for line in ("fw scan --unknown .", "fw checkup ."):
         assert set(re.findall(r"\.env[.\w]*", shop.run(line, status=20).text)) == {".env.keys"}
