@@ -86,6 +86,20 @@ def test_keep_option_retains_no_extra_backup_after_ordinary_updates_and_deletion
     assert _list(command) == {latest}
 
 
+def test_keep_retains_no_extra_backup_after_a_pull_has_pruned_a_secret(command: CommandLine) -> None:
+    command.git("init -q")
+    command.fw("init")
+    _fill(command, "API_TOKEN", "DB_PASSWORD", "MAIL_KEY")
+    command.fw("team init alice")
+    command.fw("team push API_TOKEN --yes")
+    _back_up(command)
+    command.fw("delete --store team API_TOKEN --yes")
+    command.fw("team pull API_TOKEN --prune --yes")
+    command.fw("get API_TOKEN", status=3)
+    latest = _back_up(command)
+    assert _list(command) == {latest}
+
+
 def _lose(*names: str) -> None:
     """Remove entries as another program would."""
     with Secrets("vault") as secrets, patch("factorywager.records.deletions.record_deletions"):
