@@ -32,7 +32,7 @@ VAULT_FILE_ERRORS = FileErrors(
         AccessDeniedError: "check the permissions, or set FACTORYWAGER_HOME to a different directory",
         NotFoundError: "check the path for typos",
         PlatformError: _DOCTOR_HINT,
-        StorageFullError: "free some space, or move the vault and set FACTORYWAGER_HOME; nothing was changed",
+        StorageFullError: "free some space, or move the vault and set FACTORYWAGER_HOME",
     },
 )
 
