@@ -111,3 +111,15 @@ def test_a_failed_revocation_leaves_the_rotation_unfinished(program: Path) -> No
     with pytest.raises(PlatformError, match="revoke` exited with status 1"):
         run(mine.rotate(RotationTask(store("login", "first"), "command", {"command": str(program)})))
     assert run(mine.journals())[0].is_unfinished
+
+
+def test_length_is_rejected_if_the_program_creates_the_values(program: Path) -> None:
+    program.write_text(
+        """#!/bin/sh\ncase $1 in describe) echo '{"verbs": ["mint", "install"]}';; mint) printf new;; esac\n"""
+    )
+    task = RotationTask(store("login", "first"), "command", {"command": str(program)})
+    with pytest.raises(ArgumentValueError, match="cannot follow `length`"):
+        run(rotations().check_writable(task._replace(options={**task.options, "length": 64})))
+
+    run(rotations().rotate(task))
+    assert stored(task.ref) == "new"

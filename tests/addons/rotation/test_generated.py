@@ -12,8 +12,11 @@ from urllib.parse import quote
 import pytest
 from cryptography.fernet import Fernet
 
-from addons.rotation.campaign import SERVICE, store, stored
+from addons.rotation.campaign import SERVICE, rotations, store, stored
 from factorywager.addons.rotation.embedded_secret import extract_secret, replace_secret
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.errors import ArgumentValueError
+from factorywager.flow.blocking import run
 from factorywager.model import Secret
 from harness.in_process import fw
 
@@ -126,3 +129,15 @@ def test_rotated_base64_key_keeps_its_format_and_length():
     assert new != fernet
     assert re.fullmatch("[A-Za-z0-9]{43}=", new)
     Fernet(new)
+
+
+@pytest.mark.parametrize("options", [{"kind": "hex", "characters": "abc"}, {"kind": "uuid", "length": 64}], ids=str)
+def test_option_that_the_kind_cannot_follow_is_rejected(options: dict) -> None:
+    ref = store("key", "made-up")
+    mine = rotations()
+    with pytest.raises(ArgumentValueError, match="does not apply to the kind"):
+        run(mine.rotate(RotationTask(ref, "generated", options)))
+    assert stored(ref) == "made-up"
+
+    run(mine.rotate(RotationTask(ref, "generated", {"kind": options["kind"]})))
+    assert stored(ref) != "made-up"

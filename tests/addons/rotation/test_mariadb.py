@@ -80,7 +80,7 @@ def test_rotate_changes_the_password_and_undo_restores_it(server: Database) -> N
     first = server.renew()
     ref = store("login", first)
     mine = rotations()
-    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600)))
+    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600 if server.overlap else 0)))
     second = stored(ref)
     assert server.client(first) is server.overlap
     assert server.client(second)
@@ -141,7 +141,7 @@ def test_password_set_by_someone_else_stays_valid_during_the_overlap(server: Dat
     first, third = server.renew(), server.renew()
     ref = store("login", first)
     mine = rotations()
-    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600)))
+    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600 if server.overlap else 0)))
     assert server.accepts(third) == server.overlap
     assert server.accepts(stored(ref))
     if server.overlap:

@@ -75,9 +75,9 @@ def test_undo_restores_a_target_issued_value_only_until_it_is_revoked(tmp_path):
 
 
 def test_undo_verifies_the_old_value_if_the_target_revokes_at_once(tmp_path):
-    door = Door(tmp_path / "door", Facts(overlap=True, mints=True, at_once=True))
+    door = Door(tmp_path / "door", Facts(overlap=True, mints=True, at_once=True, lasts=3600))
     old = door.renew()
-    task = RotationTask(store("login", old), "door", {}, overlap=3600)
+    task = RotationTask(store("login", old), "door", {})
     mine = rotations(door.make)
     run(mine.undo(run(mine.rotate(task))))
     assert stored(task.ref) == old

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from pathlib import Path
 from typing import Any
 
@@ -13,11 +14,12 @@ from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.record import RotationState
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.addons.rotation.state_machine import RotationMachine
-from factorywager.errors import ConflictError, DeadlineError, FactoryWagerError, UnavailableError
+from factorywager.errors import ConflictError, DeadlineError, FactoryWagerError, StorageFullError, UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.records.journal import Stage
+from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
 from harness.forks import fork, status_of
 
 
@@ -89,6 +91,18 @@ def test_rotation_can_be_resumed_or_undone_after_a_target_timeout(door: Door, at
     run(mine.resume(journal))
     assert (stored(ref) == first) == undo
     assert door.accepts(stored(ref))
+
+
+def test_full_disk_during_a_rotation_advises_resuming_it(door: Door) -> None:
+    ref = store("login", door.renew())
+    full = OSError(errno.ENOSPC, "No space left on device")
+    door.trouble = {"after install": VAULT_FILE_ERRORS.translate(full, str(door.path), "write")}
+    with pytest.raises(StorageFullError) as raised:
+        run(rotations(door.make).rotate(_task(ref)))
+    hint = str(raised.value.hint)
+    assert hint.startswith("free some space")
+    assert "; then run `fw rotate --resume" in hint
+    assert "nothing was changed" not in hint
 
 
 def test_both_values_stay_valid_until_the_overlap_ends(tmp_path: Path) -> None:

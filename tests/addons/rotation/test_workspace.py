@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import json
 import shutil
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -29,6 +30,18 @@ _CONNECT = """\
 require("dotenv").config({ quiet: true });
 require("child_process").execFileSync(process.argv[2], [process.env.DATABASE_URL, "-c", "select 1"]);
 console.log("connected");
+"""
+_KILL_AFTER_ONE_APP = """\
+import os, sys
+from factorywager.cli.main import main
+from factorywager.operations import Operations
+
+def set_many(self, service, values, write=Operations.set_many):
+    yield from write(self, service, values)
+    if service.endswith("api"):
+        os._exit(137)
+Operations.set_many = set_many
+main(sys.argv[1:])
 """
 
 
@@ -178,6 +191,27 @@ def test_resume_updates_every_app_after_a_kill_at_any_write(alice: Colleague, tm
         shutil.rmtree(alice.home)
         shutil.copytree(saved, alice.home, symlinks=True)
     assert writes > 3
+
+
+def test_repeating_a_killed_rotation_at_the_root_advises_resuming_it(alice: Colleague) -> None:
+    assert alice.start(sys.executable, "-c", _KILL_AFTER_ONE_APP, *ROTATE.split()).status == 137
+    assert len(read_all(alice)) == 2
+
+    message = alice.fw(ROTATE, status=CONFLICT).unwrapped
+    assert "is not finished" in message
+    alice.shell(message.split("`")[1])
+    assert len(read_all(alice) - {OLD}) == len(read_all(alice)) == 1
+
+
+def test_overlap_of_another_app_with_the_same_password_is_not_dropped(tmp_path: Path, server, url) -> None:
+    alice = Colleague(tmp_path, "alice")
+    import_databases(alice, server, url)
+    with (alice.directory / "apps/worker/factorywager.toml").open("a") as manifest:
+        manifest.write('\n[defaults]\noverlap = "1h"\n')
+    message = enter(alice, "api").fw("rotate DATABASE_URL", status=2).unwrapped
+    assert "cannot keep the old value valid" in message
+    assert "(--with roles=NAME)" in message
+    assert read_app(alice, "api", "DATABASE_URL") == url
 
 
 def test_a_member_with_no_copies_or_only_some_rotates_every_app(alice: Colleague) -> None:

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from factorywager.api.results import RotationInfo
-from factorywager.errors import BestPracticeWarning, NotFoundError, warn
+from factorywager.errors import ArgumentValueError, BestPracticeWarning, NotFoundError, warn
 from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
 from factorywager.model.settings import Settings
@@ -47,6 +47,9 @@ class ServiceRotations:
         ask: Callable[[str], Secret] | None,
         ignore_hosts: bool,
     ) -> Flow[RotationInfo]:
+        if overlap and leaked:
+            raise ArgumentValueError("a leaked value is revoked at once, without an overlap", hint="omit `overlap`")
+
         here = os.getcwd()  # noqa: TID251 - commands start there
         task = RotationTask(ref, driver, options or {}, here, also, overlap, leaked)
 

@@ -151,8 +151,11 @@ class DriverConformance:
         """It was restored from a backup, or is led by a replica that lagged, before the old value has ended."""
         old = run(operations.require(self.ref))
         interrupted = _rotations(operations, changing(make, "revoke", before=_raise_timeout))
+        task = self._task(target, overlap=3600)
+        if task.causes_downtime(run(interrupted.read_facts(task))):
+            task = task._replace(overlap=0)
         with suppress(DeadlineError):  # one that accepts both waits instead
-            run(interrupted.rotate(self._task(target, overlap=3600)))
+            run(interrupted.rotate(task))
         interrupted.close()
 
         rotations = _rotations(operations, make)

@@ -17,7 +17,7 @@ from factorywager.addons.rotation.same_credential import (
 from factorywager.cli.changes.team_changes import find_outdated_copies, get_team_copy_updater
 from factorywager.cli.entries.hints import format_entry_command, get_hint_builder
 from factorywager.cli.entries.labels import label_secret
-from factorywager.cli.entries.naming import find_declaration, find_manifest, resolve_for_changing
+from factorywager.cli.entries.naming import find_declaration, find_manifest, list_declarations, resolve_for_changing
 from factorywager.cli.project import current
 from factorywager.cli.terminal.progress import make_step_progress
 from factorywager.errors import AccessDeniedError, ConflictError, CorruptError, FactoryWagerError
@@ -26,6 +26,7 @@ from factorywager.matching.logins import contains_secret, list_contained_secrets
 from factorywager.model import Ref
 from factorywager.model.reference import is_reference
 from factorywager.model.settings import Settings
+from factorywager.project.manifest.policy import parse_seconds
 from factorywager.project.service_projects import map_services_to_projects
 from factorywager.project.workspace import find_copy_error
 from factorywager.stores.team.file import STORE
@@ -113,6 +114,15 @@ def add_app_entries(session: Session, task: RotationTask) -> RotationTask:
     for ref in matcher.select_locked(used):
         session.output.warning(f"{label_secret(session, ref)} is locked or unreadable, so it may keep the old value")
     return task
+
+
+def add_declared_overlap(session: Session, task: RotationTask) -> RotationTask:
+    """Return the task with the longest overlap that a manifest has for one of its entries, whatever the driver."""
+    declarations = [declaration for ref in task.refs for declaration in list_declarations(session, ref)]
+    overlaps = [parse_seconds(declaration.overlap) for declaration in declarations if declaration.overlap is not None]
+    if task.overlap is not None:
+        overlaps.append(task.overlap)
+    return task._replace(overlap=max(overlaps, default=None))
 
 
 class _Matcher:

@@ -25,7 +25,7 @@ from factorywager.project.hints import format_project_command
 from factorywager.project.manifest.policy import has_policy
 from factorywager.records.journal import Journal, Stage
 
-from .app_entries import add_app_entries, list_app_services
+from .app_entries import add_app_entries, add_declared_overlap, list_app_services
 from .due_plans import load_plans
 from .host_question import HostQuestion
 from .report import build_rotations_result, describe_rotation, warn_of_copies
@@ -153,15 +153,26 @@ def _postpone_protected(
 def _preview_work(session: Session, rotations: Rotations, work: _DueWork, status: int) -> Result[RotationsShown]:
     labels = [label_secret(session, journal.items[0].ref) for journal in work.resumable]
     notes = [f"Would resume the rotation of {label}." for label in labels]
-    notes += [f"Would rotate {plan.label}." for plan in work.due if plan.person is None]
-
     report_hosts(session, [(journal, rotations) for journal in work.resumable])
-    for _, task in work.list_automatic():
-        session.run(rotations.preview_hosts(task))
+
+    failure = None
+    for plan, planned_task in work.list_automatic():
+        try:
+            task = _complete_task(session, planned_task)
+            session.run(rotations.check_overlap(task))
+            session.run(rotations.preview_hosts(task))
+        except FactoryWagerError as error:
+            failure = _keep_latest_error(session, failure, error)
+        else:
+            notes.append(f"Would rotate {plan.label}.")
 
     status = _warn_needs_attention(session, work.due, work.skipped) or status
     note = notes or f"{work.explain_idle_run()}; nothing would change."
-    return build_rotations_result(session, [], note, status=status)
+    return build_rotations_result(session, [], note, status=status, failure=failure)
+
+
+def _complete_task(session: Session, planned: RotationTask) -> RotationTask:
+    return add_declared_overlap(session, add_app_entries(session, planned))
 
 
 def _perform_work(
@@ -176,7 +187,7 @@ def _perform_work(
         if any(plan.ref in journal.items[0].refs for journal in started):
             continue
         try:
-            task = add_app_entries(session, planned_task)
+            task = _complete_task(session, planned_task)
             warn_of_copies(session, rotations, task)
             started.append(session.run(rotations.rotate(task)))
         except HostInUseError:

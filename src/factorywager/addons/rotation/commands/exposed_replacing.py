@@ -114,8 +114,7 @@ class ExposedReplacer:
 
     def causes_downtime(self, task: RotationTask) -> bool:
         """Whether the target cannot keep the old value valid. It raises what starting the rotation would raise."""
-        facts = self._session.run(self.rotations.read_facts(task))
-        return task.driver != "generated" and (facts.at_once or not facts.overlap)
+        return task.causes_downtime(self._session.run(self.rotations.read_facts(task)))
 
     def confirm_downtime(self, task: RotationTask) -> bool:
         """Explain why the old value cannot stay valid, and ask. ``--yes`` does not answer this."""

@@ -60,7 +60,7 @@ from factorywager.project.team.file import TeamFileIndex
 from factorywager.project.trust import Trust
 from factorywager.system.timers import AUTO, KINDS
 
-from .app_entries import add_app_entries, find_app_entries, list_app_services
+from .app_entries import add_app_entries, add_declared_overlap, find_app_entries, list_app_services
 from .existing import manage_existing
 from .host_question import HostQuestion
 from .opening import open_rotations
@@ -280,7 +280,7 @@ def _rotate(
     if options.also:  # so that the prompt names them too
         session.allow_protected(resolve_for_changing(session, name) for name in options.also)
     task = _build_task(session, options, options.name, options.driver, next(iter(app_entries), None))
-    _check_covered(session, options.name, task, app_entries)
+    _check_covered(session, rotations, options.name, task, app_entries)
     warn_of_copies(session, rotations, task)
     if task.leaked or task.driver == "by-hand":
         mention_other_profiles(session, task)
@@ -306,10 +306,15 @@ def _rotate(
     return build_rotations_result(session, [journal], revoke_after_leak(session, task.ref, options.at))
 
 
-def _check_covered(session: Session, name: str, task: RotationTask, app_entries: Sequence[Ref]) -> None:
+def _check_covered(
+    session: Session, rotations: Rotations, name: str, task: RotationTask, app_entries: Sequence[Ref]
+) -> None:
     """At the root, a name must stand for one credential."""
     if set(task.refs).issuperset(app_entries):
         return
+    # An interrupted rotation may have reached only some of the apps.
+    session.run(rotations.check_finished(task.add_entries(app_entries)))
+
     places = join_places(session, dict.fromkeys(ref.service for ref in app_entries))
     command = format_entry_command(session, "rotate", task.ref)
     raise ConflictError(
@@ -356,17 +361,16 @@ def _build_task(
     """
     task = _choose_task(session, options, name, app_entry or resolve_for_changing(session, name), driver)
     also = (resolve_for_changing(session, other) for other in options.also)
-    return add_app_entries(session, task.add_entries(also))
+    task = add_app_entries(session, task.add_entries(also))
+    if options.overlap is not None:
+        return task._replace(overlap=options.overlap)
+    return add_declared_overlap(session, task)
 
 
 def _choose_task(session: Session, options: Options, name: str, ref: Ref, driver: str | None) -> RotationTask:
     driver_options = _group_options(options.given)
     if driver is None and (declared := _find_declared_task(session, name, ref)) is not None:
-        return declared._replace(
-            options={**declared.options, **driver_options},
-            overlap=declared.overlap if options.overlap is None else options.overlap,
-            leaked=options.leaked,
-        )
+        return declared._replace(options={**declared.options, **driver_options}, leaked=options.leaked)
 
     if driver is None:
         driver, defaults = _detect_driver(session, ref)
@@ -377,7 +381,7 @@ def _choose_task(session: Session, options: Options, name: str, ref: Ref, driver
         raise _explain_missing_driver(session, ref)
 
     here = os.getcwd()  # noqa: TID251 - commands start there
-    return RotationTask(ref, driver, driver_options, here, overlap=options.overlap, leaked=options.leaked)
+    return RotationTask(ref, driver, driver_options, here, leaked=options.leaked)
 
 
 def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:

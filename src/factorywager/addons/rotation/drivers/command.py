@@ -95,7 +95,12 @@ class CommandDriver(Generated):
     def check(self, old: Secret) -> Flow[None]:
         yield from ()
         if "mint" not in self._verbs:
-            self.secret(old)
+            self.check_recipe(old)
+        elif self._given:
+            raise ArgumentValueError(
+                f"`{self._argv[0]}` creates the values itself, so it cannot follow `{min(self._given)}`",
+                hint="remove that option",
+            )
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         if "mint" not in self._verbs:

@@ -80,13 +80,22 @@ class Generated:
 
     def __init__(self, options: Mapping[str, Any]) -> None:
         self._recipe = read_recipe(options)
-        self._is_given = bool(options.keys() - MEMBER_OPTION.keys())
+        self._given = options.keys() - MEMBER_OPTION.keys()
         self._member = options.get("member")
 
     def check(self, old: Secret) -> Flow[None]:
         yield from ()
         if type(self).mint is Generated.mint:
-            self.secret(old)
+            self.check_recipe(old)
+
+    def check_recipe(self, old: Secret) -> None:
+        """Raise an `ArgumentValueError` unless a random value can replace the secret, and follows every option."""
+        self.secret(old)
+        kind = self._recipe["kind"]
+        if "characters" in self._given and kind != "password":
+            raise ArgumentValueError(f"`characters` does not apply to the kind {kind}", hint="remove that option")
+        if "length" in self._given and kind == "uuid":
+            raise ArgumentValueError("`length` does not apply to the kind uuid", hint="remove that option")
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         """The entry with a random value in the place of its secret."""
@@ -110,7 +119,7 @@ class Generated:
 
     def draw(self, old: Secret) -> Secret:
         """Generate a random value in the format of the old one."""
-        if self._is_given:
+        if self._given:
             return Secret(generate_random(self._recipe))
         return Secret(_draw_base64_key(old) or generate_random(_infer_hex_recipe(old) or self._recipe))
 
