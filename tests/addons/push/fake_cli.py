@@ -52,9 +52,13 @@ def call_vercel(given):
     if words[1] == "ls":
         print(f"> Environment Variables found for acme/{os.environ.get('VERCEL_PROJECT_ID', 'shop')}", file=sys.stderr)
         print_list()  # which 1.5.0 reads
-    elif words[1] == "add":
+    elif words[1] == "add":  # which 2.0.0 calls
         state["environment"] = words[3]
         change_secret(words[2], given)
+    elif "POST" in words:
+        variable = json.loads(given)
+        (state["environment"],) = variable["target"]
+        change_secret(variable["key"], variable["value"])
     elif "--method" in words:
         change_secret(name, json.loads(given)["value"] if given else None)
     elif name == "env":

@@ -73,10 +73,11 @@ def list_calls(host, **changes):
         ("cloudflare", b"x" * 5121, True),
         ("github", b"a\0b", True),
         ("github", b"\xff", True),
-        ("vercel", b"", True),
-        ("vercel", b"a\n", True),
+        ("vercel", b"", False),
+        ("vercel", b"a\n", False),
         ("vercel", b"a\nb", False),
         ("vercel", PEM, False),
+        ("vercel", b"x" * 65_536, False),
         ("vercel", b"x" * 65_537, True),
         ("fly", b"", True),
         ("fly", b" a", True),
@@ -231,12 +232,34 @@ def test_vercel_push_changes_only_a_variable_that_belongs_to_the_target_environm
 
 
 @pytest.mark.parametrize(
-    ("environment", "words"),
-    [("production", "--force --sensitive"), ("preview", " --force --sensitive"), ("development", "--force")],
+    ("environment", "fields"),
+    [
+        ("production", {"type": "sensitive", "target": ["production"]}),
+        ("preview", {"type": "sensitive", "target": ["preview"]}),
+        ("development", {"type": "encrypted", "target": ["development"]}),
+        ("qa", {"type": "sensitive", "target": [], "customEnvironmentIds": ["env_qa"]}),
+    ],
 )
-def test_vercel_push_adds_a_secret_as_sensitive_except_in_the_development_environment(environment, words):
+def test_vercel_push_adds_a_secret_as_sensitive_except_in_the_development_environment(environment, fields):
     host = open_vercel(environment, "--cwd=web").host
-    assert list_calls(host, NEW=b"a") == [(f"env add NEW {environment} {words} --yes --cwd=web", b"a")]
+    ((line, stdin),) = list_calls(host, NEW=b"a\n")
+    assert line == "api /v10/projects/prj/env?upsert=true --cwd=web --scope team --method POST --input -"
+    assert json.loads(stdin) == {"key": "NEW", "value": "a\n", **fields}
+
+
+@pytest.mark.parametrize(
+    ("environment", "name", "is_rejected"),
+    [
+        ("production", "NEXT_PUBLIC_NEW", True),
+        ("qa", "VITE_NEW", True),
+        ("development", "VITE_NEW", False),
+        ("production", "VITE_KEY", False),
+        ("production", "INVITE_NEW", False),
+    ],
+)
+def test_vercel_push_adds_no_sensitive_variable_that_browsers_would_get(environment, name, is_rejected):
+    host = open_vercel(environment, key="VITE_KEY").host
+    assert bool(host.find_change_problem(name)) == is_rejected
 
 
 @pytest.mark.parametrize(("kind", "fields"), [("plain", {"type": "encrypted"}), ("sensitive", {}), ("encrypted", {})])

@@ -142,7 +142,6 @@ def test_vercel_token_is_passed_to_the_vercel_cli_but_not_pushed_as_a_secret(emp
     empty.fw("push vercel --profile default --yes", status=2)
     empty.fw("push vercel --profile default --environment development --yes")
     assert (empty.values, {call["token"] for call in empty.calls}) == ({"KEY": MAIL}, {SESSION})
-    assert "--sensitive" not in json.dumps(empty.calls)
 
 
 def test_push_after_a_denied_write_sends_only_the_secret_that_failed(shop):

@@ -34,7 +34,7 @@ VALUES = {
 # What each plan rejects, and a word of its reason.
 REJECTED = {
     "github": {"HUGE": "at most"},
-    "vercel": {"NEWLINE": "newline", "EMPTY": "empty", "HUGE": "at most"},
+    "vercel": {"HUGE": "at most"},
     "cloudflare": {"LARGE": "at most", "HUGE": "at most"},
 }
 
@@ -69,7 +69,7 @@ def test_values_arrive_unchanged_or_are_rejected(tmp_path: Path, host: str) -> N
     assert sorted(machine.host.written) == sorted(expected)
     assert {row["name"] for row in target["secrets"] if row["done"]} == expected.keys()
 
-    write = {"github": b"\0secret\0set\0", "vercel": b"\0env\0add\0", "cloudflare": b"\0secret\0bulk\0"}[host]
+    write = {"github": b"\0secret\0set\0", "vercel": b"\0--method\0POST\0", "cloudflare": b"\0secret\0bulk\0"}[host]
     assert any(write in line for line in command_lines)
     assert machine.login in dict(files)
     places = [*files, *((line, line) for line in command_lines), ("output", done.out + done.err.encode())]

@@ -74,7 +74,7 @@ def test_push_stays_on_its_project_if_the_folder_is_linked_to_another_project_mi
     done = machine.push("--yes --environment preview")
     assert host.values == values, done.err
     assert host.rows == [], done.err
-    assert "starts and ends with whitespace" in done.err  # the CLI's warning
+    assert "warning" not in done.err
 
 
 def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: Vercel) -> None:
@@ -83,7 +83,8 @@ def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: V
 
     machine.create_project({"API_KEY": KEY})
     _link_folder(machine, "prj_blog", folder="shop/blog")
-    assert "project blog" in find_label("--", "--cwd", "blog", "--scope=other")
+    scope = "other" if machine.version == "minimum" else "acme"  # the newest rejects a scope that contradicts the link
+    assert "project blog" in find_label("--", "--cwd", "blog", f"--scope={scope}")
     if machine.version == "newest":  # the oldest has no --project
         done = machine.push("--yes -- --project shop --scope other")
         assert [(row["project"], row["value"]) for row in host.rows] == [("prj_other", KEY)], done.err

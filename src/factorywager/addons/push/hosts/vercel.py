@@ -1,14 +1,13 @@
 """Vercel, through its CLI.
 
-`vercel api` lists, updates and deletes. `vercel env` does not show which custom environments share a variable, resets
-its type on an update, and cannot tell it from a branch variable of the same name.
+`vercel api` lists, adds, updates and deletes. `vercel env` changes some values, does not show which custom environments
+share a variable, resets its type on an update, and cannot tell it from a branch variable of the same name.
 """
 
 from __future__ import annotations
 
 import json
 import re
-import sys
 from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import ArgumentValueError, PlatformError
@@ -28,13 +27,16 @@ _LISTED_PROJECT: Final = re.compile(r"Environment Variables found for (?:\S*\x07
 _WARNING: Final = re.compile(r"\s*(!|WARN(ING)?\b)")
 _OPTIONS_WITH_VALUE: Final = re.compile(r"--(project|scope|team|cwd|global-config|local-config|api)|-[STQA]")
 _FLAGS: Final = ("--debug", "-d", "--no-color", "--non-interactive")
+# Frameworks send these variables to browsers. The list is API_PUBLIC_PREFIXES in vercel 69.
+_PUBLIC_PREFIX: Final = re.compile(
+    r"((NEXT|NUXT|EXPO)_PUBLIC|(VUE|REACT|NG)_APP|GATSBY|GRIDSOME|STORYBOOK|VITE|PUBLIC|REDWOOD_ENV)_", re.IGNORECASE
+)
 
 
 class Vercel(Host):
     title, programs, tokens = "Vercel", ("vercel",), ("VERCEL_TOKEN",)
     minimum_version = (50, 9, 0)  # the first whose `vercel api` can delete without asking
-    # The CLI reads its input once and silently drops the rest, so a value must fit the pipe's buffer.
-    max_bytes = {"win32": 4096, "darwin": 16_384}.get(sys.platform, 65_536)
+    max_bytes = 65_536  # Vercel's limit for all variables of a deployment
     afterwards = "Deploy again to apply the changes."
     ENVIRONMENTS: Final = ("production", "preview", "development")
 
@@ -61,15 +63,11 @@ class Vercel(Host):
         return {name: str(row["updatedAt"]) for name, row in self._variables.items()}
 
     def build_calls(self, changes: Changes) -> Iterator[Call]:
-        sensitive = [] if self._environment_id == "development" else ["--sensitive"]  # Vercel rejects it there
-        # An empty name means all branches. --non-interactive would too, but it hides errors in JSON on standard output.
-        branch = [""] if self._environment_id == "preview" else []
-
         for name, value in changes.items():
             row = self._variables.get(name)
             if row is None:
-                options = [*branch, "--force", *sensitive, "--yes", *self.arguments]
-                yield Call([name], ["env", "add", name, self._environment_id, *options], value)
+                assert value is not None  # only a listed variable is deleted
+                yield self._build_addition(name, value)
                 continue
 
             call = self._build_api_call(f"/v9/projects/{self._project_id}/env/{row['id']}")
@@ -84,7 +82,7 @@ class Vercel(Host):
     def find_change_problem(self, name: str) -> str | None:
         row = self._variables.get(name)
         if row is None:
-            return None
+            return self._find_addition_problem(name)
         if row.get("configurationId"):
             return "an integration manages it (change it there, or disconnect that in Vercel's dashboard)"
         others = [
@@ -97,12 +95,26 @@ class Vercel(Host):
             return f"shared with {', '.join(others)} (remove {own} from its environments in Vercel's dashboard)"
         return None
 
-    def find_value_problem(self, value: bytes) -> str | None:
-        if not value:
-            return "vercel ignores an empty value"
-        if value.endswith(b"\n") and value.count(b"\n") == 1:
-            return "vercel would drop its final newline"
-        return super().find_value_problem(value)
+    @property
+    def _adds_sensitive(self) -> bool:
+        return self._environment_id != "development"  # Vercel rejects the type there
+
+    def _build_addition(self, name: str, value: bytes) -> Call:
+        """Return the request that `vercel env add --force` makes."""
+        kind = "sensitive" if self._adds_sensitive else "encrypted"
+        fields: dict[str, object] = {"key": name, "value": value.decode(), "type": kind}
+        if self._environment_id in self.ENVIRONMENTS:
+            fields |= {"target": [self._environment_id]}
+        else:
+            fields |= {"target": [], "customEnvironmentIds": [self._environment_id]}
+
+        call = self._build_api_call(f"/v10/projects/{self._project_id}/env?upsert=true")
+        return Call([name], [*call, "--method", "POST", "--input", "-"], json.dumps(fields).encode())
+
+    def _find_addition_problem(self, name: str) -> str | None:
+        if self._adds_sensitive and (prefix := _PUBLIC_PREFIX.match(name)):
+            return f"{prefix[0]} would show it to every visitor (rename it, or set it in Vercel's dashboard)"
+        return None
 
     def _find_linked_project(self, client: HostClient) -> Flow[tuple[str, str]]:
         """Return the names of the team and the project that `vercel env` chooses. This call never links a folder."""
