@@ -40,6 +40,12 @@ def list_copied_files(files: Iterable[str], dockerfile: str, context: str, read:
     return copied
 
 
+def names_file(dockerfile_text: str, name: str) -> bool:
+    """Whether a ``COPY`` or ``ADD`` has a file's very name, also from another stage."""
+    text = dockerfile_text.replace("\\\n", " ").replace("--from=", "--")
+    return name in map(posixpath.basename, _list_source_patterns(text))
+
+
 def locate_copies(relative: str, dockerfile_text: str) -> list[str]:
     """Return the paths in the image to which ``COPY`` and ``ADD`` put a file, given relative to the build context."""
     copies = []

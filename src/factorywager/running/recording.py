@@ -47,17 +47,20 @@ class OriginTracker:
         Args:
             everything: whether to remove all other delivered values too, as the broker must.
         """
-        if (inherited := self._inherited) is None or self._declared is None:
+        if (inherited := self._inherited) is None:
             return parent
-        settings = [name for name in inherited.replaceable if inherited.origins[name][0] == KIND_SETTING]
+        removed = set(inherited.left_behind)
+        if self._declared is not None:
+            settings = {name for name in inherited.replaceable if inherited.origins[name][0] == KIND_SETTING}
+            other_delivered = inherited.origins if everything else ()
+            removed |= {*other_delivered, *settings}.difference(kept).union(self._declared.stale_names)
+
         environment = dict(parent)
-        other_delivered = inherited.origins if everything else ()
-        for name in {*other_delivered, *settings, *self._declared.stale_names}:
-            if name not in kept or name in self._declared.stale_names:
-                environment.pop(encode_name(name), None)
-                # Restore its value from before the shell hook ran.
-                if name in inherited.caller_variables and name in inherited.replaceable:
-                    environment[encode_name(name)] = os.fsencode(inherited.caller_variables[name])
+        for name in removed:
+            environment.pop(encode_name(name), None)
+            # Restore its value from before the shell hook ran.
+            if name in inherited.caller_variables and name in inherited.replaceable:
+                environment[encode_name(name)] = os.fsencode(inherited.caller_variables[name])
         return environment
 
     def find_origins(self, prepared: ChildEnvironment, *, has_unlocked: bool = False) -> dict[bytes, VariableOrigin]:

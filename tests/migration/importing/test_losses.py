@@ -133,10 +133,9 @@ def test_a_tool_s_container_beside_the_app_s_keeps_no_secret_in_the_file(
     assert "compose.yaml (other)" in shop.fw("import --yes", status=status).unwrapped
 
 
-@pytest.mark.parametrize("service", [COMPOSE, f"{COMPOSE}    profiles: [full]\n"])
-def test_a_container_that_is_not_the_usual_start_only_gets_a_warning(shop: ImportProject, service: str) -> None:
-    host = "localhost" if service == COMPOSE else "db"
-    write(shop, {**DJANGO, "manage.py": "# django\n", ".env": f"{DOTENV}DB_HOST={host}\n", "compose.yaml": service})
+def test_a_container_that_does_not_start_by_default_only_gets_a_warning(shop: ImportProject) -> None:
+    service = f"{COMPOSE}    profiles: [full]\n"
+    write(shop, {**DJANGO, "manage.py": "# django\n", ".env": f"{DOTENV}DB_HOST=db\n", "compose.yaml": service})
     assert "the container has its own copy" in shop.fw("import").unwrapped
     assert shop.read_store() == {"api-key": SECRET}
 

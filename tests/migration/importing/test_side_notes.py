@@ -48,10 +48,10 @@ LISTED = {
     ),
     "own copy": (
         {
-            "compose.yaml": f"{SERVICE}{MOUNT}    env_file: .env",
+            "compose.dev.yaml": f"{SERVICE}{MOUNT}    env_file: .env",
             "main.js": "require('dotenv').config({ override: true })",
         },
-        "compose.yaml (main.js may prefer the container's copy of .env)",
+        "compose.dev.yaml (main.js may prefer the container's copy of .env)",
         "change it to prefer the environment",
     ),
 }
@@ -89,7 +89,7 @@ def test_import_prints_a_full_warning_if_a_start_method_must_fail_or_may_be_the_
     shop: ImportProject, files: dict[str, str]
 ) -> None:
     write(shop, {".env": TOKEN, **files})
-    output = shop.fw("import").unwrapped
+    output = shop.fw("import --only API_TOKEN").unwrapped
     assert re.search(r"warning: .* will not (get|pass) API_TOKEN", output)
     assert "These may miss" not in output
 

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import json
+import subprocess
 
 import pytest
+
+from harness.parts import require
 
 from .in_process import ImportProject
 from .workshop import NEXT, SECRET, read, write
@@ -25,7 +28,7 @@ _CONFIG = """\
   }
 }
 """
-_EDITED = _CONFIG.replace('"CI" // set by the job', '"CI", // set by the job\n        "TURBO_FW_VALUES"')
+_EDITED = '{\n  "globalEnv": ["TURBO_FW_VALUES"],\n' + _CONFIG[2:]
 _PASSING = '{\n  "globalPassThroughEnv": ["TURBO_FW_*"],\n'
 
 
@@ -56,7 +59,7 @@ def test_check_fails_until_a_repeated_import_adds_a_missing_entry(shop: ImportPr
     shop.import_files(_make_workspace())
     write(shop, {"turbo.json": _CONFIG})
     output = shop.fw("check --offline", status=12).unwrapped
-    assert 'turbo.json lacks "TURBO_FW_VALUES" in tasks.build.env' in output
+    assert 'turbo.json lacks "TURBO_FW_VALUES" in globalEnv' in output
 
     assert "Added TURBO_FW_ variables to turbo.json" in shop.fw("import").unwrapped
     assert read(shop, "turbo.json") == _EDITED
@@ -84,7 +87,7 @@ def test_the_references_are_listed_unless_turborepo_is_known_to_pass_them(
     ("config", "reason"),
     [
         (_CONFIG.replace('"lint"', "lint"), "turbo.json needs an edit, but is not valid JSON"),
-        ('{"tasks": {"build": {"inputs": [".env"], "env": "CI"}}}', 'add "TURBO_FW_VALUES" in tasks.build.env'),
+        ('{"tasks": {"build": {"inputs": [".env"]}}, "globalEnv": "CI"}', 'add "TURBO_FW_VALUES" in globalEnv'),
     ],
 )
 def test_secrets_stay_if_the_edit_is_impossible(shop: ImportProject, config: str, reason: str) -> None:
@@ -95,6 +98,14 @@ def test_secrets_stay_if_the_edit_is_impossible(shop: ImportProject, config: str
     shop.fw("import --only AUTH_SECRET")
     assert SECRET not in read(shop, "apps/web/.env")
     assert read(shop, "turbo.json") == config
+
+
+@pytest.mark.parametrize(("ignored", "is_added"), [(".env\n", False), ("", True)])
+def test_a_file_that_git_does_not_ignore_is_an_input_of_every_task(shop: ImportProject, ignored, is_added) -> None:
+    require("git")
+    subprocess.run(["git", "init", "-q"], check=True)
+    shop.import_files(_make_workspace(config='{"tasks": {"build": {}}}') | {".gitignore": ignored})
+    assert ("TURBO_FW_VALUES" in read(shop, "turbo.json")) is is_added
 
 
 @pytest.mark.posix("symbolic links")

@@ -62,20 +62,35 @@ def test_turborepo_tasks_get_their_own_apps_values(second: str, command: Command
     assert project.read(PROBES["next"], through_fw=False) == {"API_TOKEN": "", "DOLLAR_SECRET": "", "PORT": "3000"}
 
 
-def test_turborepo_runs_a_build_again_after_a_secret_has_changed(command: CommandLine) -> None:
+_INPUTS = {"inputs": ["$TURBO_DEFAULT$", ".env*"]}
+_SITE = {"env": ["SITE_URL"]}
+_OBJECT = {"inputs": [{"mode": "startup", "withDefaults": True, "globs": [".env*"]}]}
+
+
+@pytest.mark.parametrize(
+    ("root", "base", "own"),
+    [(_INPUTS | _SITE, {}, {}), ({}, _INPUTS | _SITE, {}), ({}, _SITE, _INPUTS), (_OBJECT | _SITE, {}, {})],
+    ids=["root", "inherited inputs", "inherited env", "object"],
+)
+def test_turborepo_runs_a_build_again_after_a_secret_has_changed(command: CommandLine, root, base, own) -> None:
     old, new = make_secret("old"), make_secret("new")
-    scripts = {"build": "node --env-file=.env -p process.env.API_TOKEN"}
-    packages = {"": {}, "apps/web": {"name": "web"}, "node_modules/web": {"resolved": "apps/web", "link": True}}
+    scripts = {"build": "node --env-file=.env -p process.env.API_TOKEN+process.env.SITE_URL"}
+    packages = {"": {}}
+    for name in ("web", "base"):
+        packages |= {f"apps/{name}": {"name": name}, f"node_modules/{name}": {"resolved": f"apps/{name}", "link": True}}
     files = {
         ".gitignore": ".env*\nnode_modules\n.turbo\n",
         "package.json": write_package("turbo run build", "turbo", workspaces=["apps/*"], packageManager="npm@11.0.0"),
         "package-lock.json": json.dumps({"lockfileVersion": 3, "packages": packages}),
-        "turbo.json": json.dumps({"tasks": {"build": {"inputs": ["$TURBO_DEFAULT$", ".env*"]}}}),
+        "turbo.json": json.dumps({"tasks": {"build": root}}),
+        "apps/base/package.json": '{"name": "base"}',
+        "apps/base/turbo.json": json.dumps({"extends": ["//"], "tasks": {"build": base}}),
+        "apps/web/turbo.json": json.dumps({"extends": ["//", "base"], "tasks": {"build": own}}),
         "apps/web/package.json": json.dumps({"name": "web", "scripts": scripts}),
         "apps/web/.env": f"API_TOKEN={old}\n",
     }
     project = Project(command, files, NAMES)
-    env = _link_npm(command)
+    env = _link_npm(command) | {"SITE_URL": "@site"}
 
     def build() -> str:
         command.directory = project.root
@@ -88,7 +103,7 @@ def test_turborepo_runs_a_build_again_after_a_secret_has_changed(command: Comman
 
     command.directory = project.root / "apps/web"
     command.fw("set API_TOKEN", stdin=new)
-    assert new in build()
+    assert f"{new}@site" in build()
 
 
 def _link_npm(command: CommandLine) -> dict[str, str]:

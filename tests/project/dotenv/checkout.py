@@ -119,7 +119,7 @@ class Checkout:
         """Write a folder's files and manifest as an import leaves them. `.env` and files with marks are imported.
 
         Args:
-            loaders: their names, with spaces between them.
+            loaders: their names, with spaces between them. A comment in the manifest vouches for them.
             declare: the keys of declarations, or ``None`` to leave a variable undeclared.
             toml: more keys of the ``[dotenv]`` table, and further tables.
             is_set_up: false for the checkout of a CI job, in which `.env` has no header.
@@ -141,7 +141,7 @@ class Checkout:
         declarations.update(declare or {})
         manifest = [
             f'[project]\nname = "shop"\nservice = "{service}"\nmembers = {list(members)}',
-            f"[dotenv]\nfiles = {imported or ['.env']}\nloaders = {loaders.split()}\n{toml}",
+            f"[dotenv]\nfiles = {imported or ['.env']}\nloaders = {loaders.split()}  # {loaders}\n{toml}",
             "[secrets]",
             *(f"{name} = {{ {keys} }}" for name, keys in declarations.items() if keys is not None),
         ]

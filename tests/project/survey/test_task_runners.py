@@ -6,6 +6,7 @@ from fnmatch import fnmatchcase
 
 import pytest
 
+from factorywager.errors import ConflictError
 from factorywager.project.dotenv.checks.other_setters import list_setter_warnings
 from factorywager.project.survey.defaults import find_defaults, find_files_with_defaults
 from factorywager.project.survey.scripts.modes import find_modes
@@ -304,10 +305,8 @@ _WARNING = "warning: KEY is set in *, so the stored value is not passed"
         (_LOADS, "release", True),
         (_LOADS, "test", True),
         ("", "dev", False),
-        ("", "deploy", True),
         ("", "ci", True),
         ("dotenv: [.env.test, .env]\n", "deploy", True),
-        ("dotenv: [.env.local]\n", "deploy", True),
     ],
 )
 def test_a_task_that_starts_tests_keeps_its_secrets_only_if_task_gave_them_to_the_tests_too(
@@ -319,13 +318,17 @@ def test_a_task_that_starts_tests_keeps_its_secrets_only_if_task_gave_them_to_th
     assert any(fnmatchcase(message, _WARNING) for message in delivered.messages) is is_withheld
 
 
-@pytest.mark.parametrize(("setting", "is_withheld"), [("set dotenv-load", False), ("set dotenv-load := false", True)])
-def test_a_recipe_that_starts_tests_keeps_its_secrets_only_if_just_gave_them_to_the_tests_too(
-    shop: Checkout, setting: str, is_withheld: bool
-) -> None:
-    text = f"{setting}\n\ndeploy: test\n    python deploy.py\n\ntest:\n    pytest"
+@pytest.mark.parametrize("top", ["", "dotenv: [.env.local]\n"])
+def test_a_task_that_needs_the_secret_after_tests_with_their_own_value_stops(shop: Checkout, top: str) -> None:
+    shop.add({**COMMENT, **TEST_DEFAULT, "Taskfile.yml": f"version: '3'\n{top}{_STEPS}"}, DJANGO)
+    with pytest.raises(ConflictError, match="one environment cannot have both"):
+        shop.deliver("task deploy")
+
+
+def test_a_recipe_that_starts_tests_keeps_its_secrets_if_just_gave_them_to_the_tests_too(shop: Checkout) -> None:
+    text = "set dotenv-load\n\ndeploy: test\n    python deploy.py\n\ntest:\n    pytest"
     shop.add({**COMMENT, **TEST_DEFAULT, "justfile": text}, DJANGO)
-    assert ("KEY" not in shop.deliver("just deploy").variables) is is_withheld
+    assert "KEY" in shop.deliver("just deploy").variables
 
 
 @pytest.mark.parametrize(("switch", "value"), [("1", "dev"), ("0", None)])

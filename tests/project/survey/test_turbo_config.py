@@ -1,14 +1,13 @@
-"""The digest goes where Turborepo hashes an imported file, and nowhere else."""
+"""The digest goes into the global list, if any task may hash an imported file."""
 
 from __future__ import annotations
 
 import json
-import os
 from typing import Any
 
 import pytest
 
-from factorywager.project.survey.turbo_config import find_root_config, list_digest_places, list_missing_passes
+from factorywager.project.survey.turbo_config import find_root_config, list_missing_digest, list_missing_passes
 
 from ..dotenv.checkout import Checkout
 
@@ -18,62 +17,58 @@ _HASHES = {"inputs": ["$TURBO_DEFAULT$", ".env*"]}
 def _list_missing(shop: Checkout, root: dict[str, Any], own: dict[str, Any] | None, file: str) -> list[str]:
     shop.write({"turbo.json": json.dumps(root), "apps/web/package.json": '{"name": "web"}'})
     if own is not None:
-        shop.write({"apps/web/turbo.json": json.dumps({"extends": ["//"], "tasks": {"build": own}})})
+        shop.write({"apps/web/turbo.json": json.dumps({"extends": ["//", "docs"], "tasks": {"build": own}})})
     config = find_root_config(str(shop.root / "apps/web"), str(shop.root))
-    places = list_digest_places(config, [str(shop.root / file)])
-    return [
-        ("" if entry.path == config.path else "own:") + ".".join(entry.keys) for entry in places if not places[entry]
-    ]
+    missing = list_missing_digest(config, [str(shop.root / file)])
+    assert all(entry.path == config.path for entry in missing)
+    return [".".join(entry.keys) for entry in missing]
 
 
 @pytest.mark.parametrize(
-    ("root", "file", "expected"),
+    ("inputs", "file", "is_needed"),
     [
-        ({"tasks": {"build": _HASHES, "lint": {}}}, "apps/web/.env", ["tasks.build.env"]),
-        ({"tasks": {"build": _HASHES}}, ".env", []),
-        ({"tasks": {"dev": {**_HASHES, "cache": False}}}, "apps/web/.env", []),
-        ({"tasks": {"build": {"inputs": ["**/*.{ts,env}", "!.env"]}}}, "apps/web/.env", []),
-        ({"tasks": {"build": {"inputs": [".env{,.local}"]}}}, "apps/web/.env.local", ["tasks.build.env"]),
-        ({"tasks": {"build": {"inputs": ["../../.env"]}}}, ".env", ["tasks.build.env"]),
-        ({"tasks": {"build": {"inputs": ["$TURBO_ROOT$/.env"]}}}, ".env", ["tasks.build.env"]),
-        ({"tasks": {"//#docs": _HASHES}}, ".env", ["tasks.//#docs.env"]),
-        ({"tasks": {"build": _HASHES, "web#build": {}}}, "apps/web/.env", []),
-        (
-            {"tasks": {"build": {}, "web#build": _HASHES, "api#build": _HASHES}},
-            "apps/web/.env",
-            ["tasks.web#build.env"],
-        ),
-        ({"tasks": {"build": {**_HASHES, "env": ["TURBO_FW_*"]}}}, "apps/web/.env", []),
-        ({"tasks": {"build": _HASHES}, "globalEnv": ["TURBO_FW_VALUES"]}, "apps/web/.env", []),
-        ({"tasks": {"build": _HASHES}, "globalDependencies": ["**/.env"]}, "apps/web/.env", ["globalEnv"]),
-        ({"tasks": {"build": {}}, "globalDependencies": ["**/.env.*local"]}, "apps/web/.env", []),
-        ({"tasks": {"build": {}}, "global": {"inputs": [".env"]}}, ".env", ["global.env"]),
-        ({"pipeline": {"build": {"dotEnv": [".env"]}}}, "apps/web/.env", ["pipeline.build.env"]),
-        ({"pipeline": {"build": {}}, "globalDotEnv": [".env"]}, ".env", ["globalEnv"]),
+        (["$TURBO_DEFAULT$", ".env*"], "apps/web/.env", True),
+        (["$TURBO_DEFAULT$", "src/**", "*.ts", "src/**/*", "test/*"], "apps/web/.env", False),
+        (["src/**", "!.env"], "apps/web/.env", False),
+        (["**/*.{ts,env}"], "apps/web/.env", True),
+        (["$TURBO_ROOT$/.env"], ".env", True),
+        ([{"mode": "startup", "withDefaults": True, "globs": [".env*"]}], "apps/web/.env", True),
+        (["**"], "apps/web/.env", True),
+        (["**/*"], "apps/web/.env", True),
+        ([".*"], "apps/web/.env", True),
+        (["config/**"], "apps/web/config/.env", True),
+        (["config/*"], "apps/web/config/.env", True),
+        (["config"], "apps/web/config/.env", True),
+        ([".dev.vars"], "apps/web/.dev.vars", True),
     ],
 )
-def test_the_digest_is_needed_at_the_level_that_hashes_the_file(
-    shop: Checkout, root: dict[str, Any], file: str, expected: list[str]
-) -> None:
-    assert _list_missing(shop, root, None, file.replace("/", os.sep)) == expected
+@pytest.mark.parametrize("is_own", [False, True], ids=["root", "package"])
+def test_the_digest_is_needed_if_any_input_may_be_the_file(shop, inputs, file, is_needed, is_own):
+    task = {"inputs": inputs}
+    missing = _list_missing(shop, {"tasks": {"build": {} if is_own else task}}, task if is_own else None, file)
+    assert missing == ["globalEnv"] * is_needed
 
 
 @pytest.mark.parametrize(
-    ("inherited", "own", "expected"),
+    ("root", "expected"),
     [
-        ({}, _HASHES, ["own:tasks.build.env"]),
-        ({"env": ["CI"]}, _HASHES, ["tasks.build.env"]),
-        (_HASHES, {"outputs": []}, ["tasks.build.env"]),
-        ({**_HASHES, "env": ["TURBO_FW_VALUES"]}, {"env": ["CI"]}, ["own:tasks.build.env"]),
-        ({**_HASHES, "env": ["TURBO_FW_VALUES"]}, {"env": ["$TURBO_EXTENDS$", "CI"]}, []),
-        (_HASHES, {"inputs": ["src/**"]}, []),
-        (_HASHES, {"inputs": ["$TURBO_EXTENDS$", "src/**"]}, ["own:tasks.build.env"]),
+        ({"tasks": {"build": _HASHES}, "globalEnv": ["TURBO_FW_*"]}, []),
+        ({"tasks": {"build": {}}, "globalDependencies": ["**/.env"]}, ["globalEnv"]),
+        ({"tasks": {"build": {}}, "global": {"inputs": [".env"]}}, ["global.env"]),
+        ({"pipeline": {"build": {"dotEnv": [".env"]}}}, ["globalEnv"]),
+        ({"pipeline": {"build": {}}, "globalDotEnv": [".env"]}, ["globalEnv"]),
     ],
 )
-def test_the_digest_goes_into_the_list_that_is_in_effect_for_a_package(
-    shop: Checkout, inherited: dict[str, Any], own: dict[str, Any], expected: list[str]
-) -> None:
-    assert _list_missing(shop, {"tasks": {"build": inherited}}, own, "apps/web/.env") == expected
+def test_the_digest_goes_into_the_global_list(shop, root, expected):
+    assert _list_missing(shop, root, None, ".env") == expected
+
+
+@pytest.mark.parametrize(
+    ("own", "is_enough"), [(None, True), ({"outputs": []}, True), ({"env": ["CI"]}, False), (_HASHES, False)]
+)
+def test_the_entry_that_version_2_wrote_counts_unless_a_package_may_replace_it(shop, own, is_enough):
+    root = {"tasks": {"build": {**_HASHES, "env": ["TURBO_FW_VALUES"]}}}
+    assert (_list_missing(shop, root, own, "apps/web/.env") == []) is is_enough
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ from factorywager.project.survey.files import read_text
 from factorywager.project.survey.loaders.bare_exports import list_selected_references, selects_nothing
 from factorywager.stores.container_volumes import outlives_vault
 
-from .start_warnings import find_container_losses, list_moved_secrets
+from .start_warnings import find_start_losses, list_moved_secrets
 
 if TYPE_CHECKING:
     from factorywager.project.survey.loaders.mentions import DotenvMention
@@ -44,14 +44,8 @@ def build_planned_layout(plan: FolderPlan, survey: RepositorySurvey) -> DotenvLa
     return DotenvLayout(plan.table._replace(variables=names), survey.top, contents=plan.contents)
 
 
-def find_losses(
-    context: ImportContext, plan: FolderPlan, survey: RepositorySurvey, *, has_siblings: bool
-) -> dict[str, dict[str, str]]:
-    """Return why each of a plan's new moves must not happen, by the file's path and the variable.
-
-    Args:
-        has_siblings: whether the folder is one of a monorepo's several apps.
-    """
+def find_losses(context: ImportContext, plan: FolderPlan, survey: RepositorySurvey) -> dict[str, dict[str, str]]:
+    """Return why each of a plan's new moves must not happen, by the file's path and the variable."""
     layout = build_planned_layout(plan, survey)
     losses: dict[str, dict[str, str]] = {}
     for file in layout.imported:
@@ -64,7 +58,7 @@ def find_losses(
         findings = [
             *_check_vault(context, file, names),
             *((caveat.variables or names, caveat.loss) for caveat in survey.find_caveats(file.path) if caveat.loss),
-            *_check_containers(plan, layout, file, survey, has_siblings=has_siblings),
+            *(_check_starts(plan, layout, file, survey) if context.spares_starts else ()),
             *_check_scripts(layout, file, survey),
             *_check_unread_local(file, moves, survey),
         ]
@@ -107,13 +101,11 @@ def _check_vault(context: ImportContext, file: DotenvFile, names: Sequence[str])
         yield names, _TEMPORARY_VAULT
 
 
-def _check_containers(
-    plan: FolderPlan, layout: DotenvLayout, file: DotenvFile, survey: RepositorySurvey, *, has_siblings: bool
-) -> _Losses:
+def _check_starts(plan: FolderPlan, layout: DotenvLayout, file: DotenvFile, survey: RepositorySurvey) -> _Losses:
     values = {move.found.key: move.delivered_value for move in plan.moves if move.file.mode is None}
     for moved in list_moved_secrets(layout):
         if moved.path == file.path:
-            yield from find_container_losses(survey, moved, values, has_siblings=has_siblings)
+            yield from find_start_losses(survey, moved, values)
 
 
 def _check_scripts(layout: DotenvLayout, file: DotenvFile, survey: RepositorySurvey) -> _Losses:

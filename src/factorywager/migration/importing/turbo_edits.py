@@ -15,18 +15,24 @@ from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import DotenvTable
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.project.survey.files import read_text
+from factorywager.project.survey.scripts.workspaces import list_packages
 from factorywager.project.survey.turbo_config import (
     CONFIG_NAMES,
     TurboConfig,
     TurboEntry,
     drops_references,
     find_root_config,
-    list_digest_places,
+    has_global_digest,
+    list_missing_digest,
     list_missing_passes,
+    locate_digest,
 )
 from factorywager.system.files.reading import read_regular_file
+from factorywager.system.git import is_ignored
+from factorywager.system.repositories import find_worktree_root
 
 if TYPE_CHECKING:
+    from factorywager.flow import Deadline, Flow
     from factorywager.migration.migrations import MigrationJob
 
     from .reading import ImportFile
@@ -34,10 +40,14 @@ if TYPE_CHECKING:
 _MAX_BYTES: Final = 1 << 20  # bytes of a configuration
 
 
-def plan_turbo_changes(tables: Iterable[DotenvTable], top: str) -> list[ManifestChange]:
+def plan_turbo_changes(tables: Sequence[DotenvTable], top: str, deadline: Deadline) -> Flow[list[ManifestChange]]:
     """Return the edits that the files of these tables need, as far as they can be made."""
+    missing = [*_list_missing_entries(tables, top, if_unsure=True)]
+    for table in tables:
+        missing += yield from _list_default_entries(table, top, deadline)
+
     changes = []
-    for path, entries in _group_by_file(_list_missing_entries(tables, top, if_unsure=True)).items():
+    for path, entries in _group_by_file(dict.fromkeys(missing)).items():
         try:
             changes.append(_plan_change(path, entries, top))
         except ConflictError:  # `exclude_unserved` has kept the new secrets, and `check` reports the earlier ones
@@ -107,12 +117,25 @@ def _list_missing_entries(tables: Iterable[DotenvTable], top: str, *, if_unsure:
     for path, own_tables in tables_by_root.items():
         root = roots[path]
         files = [os.path.normpath(os.path.join(table.directory, name)) for table in own_tables for name in table.files]
-        yield from (entry for entry, is_listed in list_digest_places(root, files).items() if not is_listed)
+        yield from list_missing_digest(root, files)
 
         is_old = drops_references(root.folder)
         is_strict = any(TURBO in table.loaders for table in own_tables)
         if is_strict and (if_unsure if is_old is None else is_old):
             yield from list_missing_passes(root)
+
+
+def _list_default_entries(table: DotenvTable, top: str, deadline: Deadline) -> Flow[list[TurboEntry]]:
+    """Return the digest's entry if git does not ignore one of a package's files, which every task then hashes."""
+    root = find_root_config(table.directory, top)
+    if root is None or not root.document or has_global_digest(root) or find_worktree_root(table.directory) is None:
+        return []
+    if table.directory == root.folder and list_packages(root.folder):
+        return []
+    for name in table.files:
+        if not (yield from is_ignored(os.path.join(table.directory, name), deadline)):
+            return [locate_digest(root)]
+    return []
 
 
 def _group_by_file(entries: Iterable[TurboEntry]) -> dict[str, list[TurboEntry]]:

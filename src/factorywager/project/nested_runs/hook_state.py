@@ -17,6 +17,7 @@ from factorywager.errors import UnavailableError
 from factorywager.model.digests import blake2b
 from factorywager.model.home import state_directory
 from factorywager.model.named_tuple import NamedTuple
+from factorywager.project.location import get_current_directory, is_within
 from factorywager.system.files.private import make_private_directory
 from factorywager.system.files.store_changes import changes_path
 from factorywager.system.files.writing import write_atomically
@@ -25,6 +26,8 @@ from .delivery_record import read_key
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+
+    from factorywager.project.project import Project
 
 
 def load_hook_key(environment: Mapping[str, str] = os.environ) -> bytes:
@@ -86,17 +89,19 @@ class HookState(NamedTuple):
     """The variables that a hook has loaded.
 
     Attributes:
-        root: the project's directory; empty for none.
+        root: the project's top folder; empty for none.
         digest: a hash of its manifests and of the selected profile and store, and the time of the stores' last change.
         hashes: of the values that were set, by variable.
         sealed: the former values of the variables that were loaded in this project, encrypted; empty for none, ``None``
             if they are not known, as in the states of earlier versions.
+        directory: the folder of the project's nearest manifest, such as that of a monorepo's app.
     """
 
     root: str = ""
     digest: str = ""
     hashes: Mapping[str, str] = {}
     sealed: str | None = ""
+    directory: str = ""
 
     @classmethod
     def read(cls, text: str) -> HookState:
@@ -104,13 +109,27 @@ class HookState(NamedTuple):
         try:
             document: Any = json.loads(urlsafe_b64decode(text.encode()).decode())
             hashes = {str(k): str(v) for k, v in document["hashes"].items()}
-            return cls(str(document["root"]), str(document["digest"]), hashes, document.get("sealed"))
+            directory = str(document.get("directory", ""))
+            return cls(str(document["root"]), str(document["digest"]), hashes, document.get("sealed"), directory)
         except ValueError, KeyError, TypeError, AttributeError:
             return cls()
 
     def serialize(self) -> str:
         """The state as a shell's variable holds it."""
         return urlsafe_b64encode(json.dumps(dict(zip(self._fields, self, strict=True))).encode()).decode()
+
+    def is_left_for(self, project: Project | None) -> bool:
+        """Whether the shell has gone on to this other project, as in ``cd ../blog && …``, before the hook could run."""
+        if project is None or not self.root:
+            return bool(self.root)
+        # A program may load another project's values beside those of its own folder.
+        if not is_within(get_current_directory(), project.directory):
+            return False
+        if project.root != self.root:
+            return True
+        # A workspace's root starts its apps, and they share its values.
+        directory = self.directory or self.root
+        return not is_within(directory, project.directory) and not is_within(project.directory, directory)
 
     def list_still_set(self, environment: Mapping[str, str], key: bytes) -> list[str]:
         """The variables that still hold the loaded values."""

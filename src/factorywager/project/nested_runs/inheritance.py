@@ -17,7 +17,15 @@ from typing import TYPE_CHECKING, Final
 from factorywager.flow import Deadline
 from factorywager.model import Secret
 from factorywager.model.msys import build_msys_exclusions
-from factorywager.model.settings import DROPPED_VARIABLE, ENTERED_APP_VARIABLE, HOOK_STATE, PROFILE, STORE, Settings
+from factorywager.model.settings import (
+    DIRENV_STATE,
+    DROPPED_VARIABLE,
+    ENTERED_APP_VARIABLE,
+    HOOK_STATE,
+    PROFILE,
+    STORE,
+    Settings,
+)
 from factorywager.model.wsl import build_wslenv
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.system.files.reading import FileKind, encode_variable, read_user_file
@@ -110,6 +118,7 @@ class InheritedEnvironment:
         origins: the origin of each variable that `fw` has set.
         replaceable: the variables set by `fw` that do not count as the caller's own.
         reusable: the replaceable variables that this project may reuse if it cannot read the value again.
+        left_behind: the replaceable variables that the shell hook has loaded for a project which the shell has left.
         overridden: see `find_overridden_settings`.
     """
 
@@ -118,6 +127,7 @@ class InheritedEnvironment:
     ) -> None:
         self._environment = environment
         self.caller_variables: MutableMapping[str, str] = (_WindowsVariables if os.name == "nt" else dict)(environment)
+        self.left_behind: set[str] = set()
         self.replaceable = self._undo_hook(project) if HOOK_STATE in environment else set()
         self.origins = dict.fromkeys(self.replaceable, _HOOK_ORIGIN)
         self.reusable: dict[str, VariableOrigin] = {}
@@ -150,6 +160,9 @@ class InheritedEnvironment:
             is_from_same_entries = is_for_project and selection.reads_same_entries(choice)
             if is_from_same_entries or (kind == KIND_EXPLICIT and not service):
                 self.reusable[name] = origin
+
+        if DIRENV_STATE in environment:
+            self._leave_direnv(project)
 
     def keep_chosen(self, project: Project) -> None:
         """Count the values that an outer run has delivered from a selected profile or store as the caller's own."""
@@ -200,13 +213,13 @@ class InheritedEnvironment:
         return copies
 
     def list_replaced(self, resolver: Resolver) -> list[str]:
-        """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
+        """Return the replaceable variables that must not stay: the project's own, and another one's from the hook."""
         if not self.replaceable:
             return []
         from factorywager.project.dotenv.preload import SETTING_VARIABLES
 
         # These and the variables of the yielding lines would give a loader the values of an outer run's profile.
-        names = set(SETTING_VARIABLES)
+        names = {*SETTING_VARIABLES, *self.left_behind}
         for app in (resolver, *resolver.open_imported_members()):
             declarations = app.manifest.declarations
             names.update(
@@ -262,11 +275,21 @@ class InheritedEnvironment:
             for name in loaded
             if name not in EXTENDED_VARIABLES and former.get(loaded[name]) != self.caller_variables.get(name)
         }
+        if state.is_left_for(project):
+            self.left_behind |= changed
+        is_inside = project is not None and project.root == state.root and not self.left_behind
         for name in changed:
             self.caller_variables.pop(name, None)
-            if loaded[name] in former and (project is None or project.root != state.root):  # in it, the hook's wins
+            if loaded[name] in former and not is_inside:  # in the project, the hook's value wins
                 self.caller_variables[name] = former[loaded[name]]
         return changed
+
+    def _leave_direnv(self, project: Project | None) -> None:
+        """Note what direnv has loaded for another project. It has the record of a run, and no hashes."""
+        from .hook_state import HookState
+
+        if HookState.read(self._environment[DIRENV_STATE]).is_left_for(project):
+            self.left_behind |= {name for name in self.replaceable if self.origins[name][0] != KIND_EXPLICIT}
 
 
 def remember_returned(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, names_profile: bool) -> None:

@@ -62,6 +62,8 @@ _IN_COMPOSE: Final = r"(?<!\$)\$\{NAME:?-(?!\})"
 _APPLIES_TABLE: Final = (
     r"environ\.setdefault\(\s*\w|(?:env|ENV)\[\w+\]\s*(?:\?\?|\|\|)=|,\s*(?:\.\.\.process\.env|\*\*os\.environ),?\s*\}"
 )
+_ASSIGNS_ANY: Final = r"(?:env|ENV|environ)\[\w+\]\s*=(?!=)"
+_SETUP_WORDS: Final = ("setup", "conftest", "bootstrap", "helper", "config", "env")
 _ROW: Final = r"""(?<![\w.])NAME["']?\s*(?::|=>?)\s*["'`]"""
 
 
@@ -130,9 +132,25 @@ def find_defaults(path: str, directory: str, text: str) -> set[str]:
         return _collect_names(_IN_SCRIPT, text)
     patterns = list(_IN_CODE)
     patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
-    patterns += [_ROW] if re.search(_APPLIES_TABLE, text) else []
+    is_assigned_in_loop = _is_test_setup(path, directory) and re.search(_ASSIGNS_ANY, text)
+    patterns += [_ROW] if is_assigned_in_loop or re.search(_APPLIES_TABLE, text) else []
     assigned = {name for name, offset in _find_names(_ASSIGNS, text) if _is_conditional(name, text, offset)}
     return _collect_names(patterns, text) | assigned
+
+
+def is_named_by_test_setup(name: str, path: str, directory: str, text: str) -> bool:
+    """Whether a file that sets tests up has a variable's name as data, from which any code may make a default."""
+    if not _is_test_setup(path, directory):
+        return False
+    text = remove_comments(text)
+    mentions = len(re.findall(rf"\b{re.escape(name)}\b", text))
+    return mentions > [used for used, _ in _find_names(_VARIABLE, text)].count(name)
+
+
+def _is_test_setup(path: str, directory: str) -> bool:
+    name = os.path.basename(path).lower()
+    is_setup = any(word in name for word in _SETUP_WORDS)
+    return is_setup and name.endswith(CODE_SUFFIXES) and is_test_path(path, directory)
 
 
 def _collect_names(patterns: Iterable[str], text: str) -> set[str]:
@@ -169,14 +187,24 @@ def find_files_with_defaults(
         imported: the paths of the dotenv files that have the variables.
         survey: that of the repository, which saves a walk.
     """
-    return sorted(set(find_default_files_by_name(folder, names, imported, survey).values()))
+    return sorted(set(find_default_files_by_name(folder, names, imported, survey, with_setups=True).values()))
 
 
 def find_default_files_by_name(
-    folder: str, names: Collection[str], imported: Collection[str], survey: Survey | None = None
+    folder: str,
+    names: Collection[str],
+    imported: Collection[str],
+    survey: Survey | None = None,
+    *,
+    with_setups: bool = False,
 ) -> dict[str, str]:
-    """Return the file that `find_files_with_defaults` chooses for each variable that has a default."""
+    """Return the file that `find_files_with_defaults` chooses for each variable that has a default.
+
+    Args:
+        with_setups: whether `is_named_by_test_setup` counts as one.
+    """
     path_by_name: dict[str, str] = {}
+    setup_by_name: dict[str, str] = {}
     pending = set(names)
     for path in islice(_list_candidates(folder, survey), _MAX_FILES):
         if not pending:
@@ -184,12 +212,15 @@ def find_default_files_by_name(
         text = "" if is_served_by_dotenv(path, imported) else read_text(path)
         if _is_yaml_data(path, text) or not any(name in text for name in pending):
             continue
+        if _is_test_setup(path, folder):
+            named = [name for name in pending if name in text and is_named_by_test_setup(name, path, folder, text)]
+            setup_by_name |= dict.fromkeys(named, path)
         for name in pending & find_defaults(path, folder, text):
             if applies_to_tests(name, path, folder):
                 path_by_name[name] = path
                 pending.remove(name)
             path_by_name.setdefault(name, path)
-    return path_by_name
+    return setup_by_name | path_by_name if with_setups else path_by_name
 
 
 def _is_yaml_data(path: str, text: str) -> bool:

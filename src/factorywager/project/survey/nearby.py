@@ -102,6 +102,19 @@ class NearbySurvey:
 
         return mode is not None and is_spelled_out(mode, self._code)
 
+    def may_have_default(self, name: str) -> bool:
+        """Whether `find_default_setters` has a file, or the tests' setup names the variable in any other way."""
+        return bool(self.find_default_setters(name) or self.find_test_setups(name))
+
+    def find_test_setups(self, name: str, *, in_tests: bool = False) -> list[str]:
+        """The paths of the files that set tests up, and that name a variable; see `find_default_setters`."""
+        sources = self._configuration | self._tests if in_tests else self._configuration
+        if not (paths := [path for path, text in sources.items() if name in text]):
+            return []
+        from .defaults import is_named_by_test_setup
+
+        return [path for path in paths if is_named_by_test_setup(name, path, self.table.directory, sources[path])]
+
     def find_default_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
         """The paths of the files that give a variable a default: those of the manifest, and configuration nearby.
 
@@ -139,6 +152,13 @@ class NearbySurvey:
         from .readers import RepositorySurvey
 
         return RepositorySurvey(self._top).find_literal_reader(path)
+
+    def list_removed_loaders(self) -> list[str]:
+        """Return the table's loaders that the project no longer uses. This searches the whole project."""
+        from .readers import RepositorySurvey
+        from .removed_loaders import list_removed_loaders
+
+        return list_removed_loaders(self.table, RepositorySurvey(self._top))
 
     def is_only_imported(self, name: str) -> bool:
         """Whether code gets a variable only with react-native-dotenv's import, which needs no line for it."""

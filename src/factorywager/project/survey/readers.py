@@ -12,24 +12,28 @@ from typing import Final, NamedTuple
 from factorywager.model.paths import identify_path, make_relative_path
 from factorywager.project.dotenv.syntax.file_names import is_example, parse_mode
 from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
+from factorywager.project.location import is_within
+from factorywager.project.survey.compose import read_compose_text
 from factorywager.project.survey.files import (
     WHOLE,
     Survey,
     is_project_file,
     join_paths,
     match_path,
+    may_set_defaults,
     read_folder,
     read_text,
 )
 from factorywager.project.survey.loaders.code import LANGUAGES, lets_environment_override_viper
 from factorywager.project.survey.loaders.commands import OTHER_PROGRAM
 from factorywager.project.survey.loaders.mentions import DotenvMention, find_mentions
-from factorywager.project.survey.loaders.search import find_uses
+from factorywager.project.survey.loaders.search import find_uses, loads_own_file
 from factorywager.project.survey.loaders.text_readers import is_text_reader
 from factorywager.project.survey.loaders.tools import Tool, identify_shell_tool
 from factorywager.project.survey.loaders.uses import Caveat, LoaderUse
 from factorywager.project.survey.packages import read_package
 from factorywager.project.survey.script_loads import only_sources
+from factorywager.project.survey.scripts.workspaces import list_libraries
 from factorywager.project.survey.starts.commands import find_compose_files_with_other_env
 from factorywager.project.survey.starts.compose import read_compose_files
 from factorywager.project.survey.starts.record import BrokenStart
@@ -37,6 +41,7 @@ from factorywager.project.survey.starts.search import find_broken_starts
 
 _EXTERNAL_LOADERS: Final = frozenset(name for name, loader in LOADERS.items() if loader.is_external)
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
+_IMAGE_PREFIXES: Final = ("POSTGRES_", "MYSQL_", "MARIADB_", "MONGO_INITDB_", "RABBITMQ_DEFAULT_", "MINIO_ROOT_")
 _TOX_FILES: Final = {
     "tox.toml": "",
     "tox.ini": r"(?m)^\[(?:tox|testenv)\b",
@@ -94,6 +99,25 @@ class RepositorySurvey(Survey):
         """The files of `is_optional_file` that a loader reads, or that code or scripts use."""
         paths = filter(is_optional_file, self.files)
         return [path for path in paths if self.find_readers(path) or self.find_mentions(path)]
+
+    def list_borrowed_files(self, folder: str) -> list[str]:
+        """The dotenv files of other packages that a folder's app loads, itself or through a workspace's library."""
+        if folder == self.top:
+            return []
+        libraries = list_libraries(folder, self._package_folders)
+        paths: set[str] = set()
+        for uses in self._uses.values():
+            for _, use in uses:
+                is_own = is_within(use.evidence, folder)
+                if use.loader and (is_own or any(loads_own_file(self, use, library) for library in libraries)):
+                    paths.update(path for pattern in use.paths for path in self._expand_pattern(pattern))
+        # The files of the folders above belong to the app's own project.
+        related = [path for path in paths if is_within(path, folder) or is_within(folder, os.path.dirname(path))]
+        return sorted(path for path in paths.difference(related) if is_within(path, self.top) and not is_example(path))
+
+    def _expand_pattern(self, pattern: str) -> list[str]:
+        """A file that is named counts even if it is missing, because it may be imported later."""
+        return self.list_matching([pattern]) if "*" in pattern else [pattern]
 
     def find_readers(self, path: str) -> list[DotenvReader]:
         """The programs that load this file, each loader once; `UNKNOWN` only if no other loader is known."""
@@ -161,6 +185,16 @@ class RepositorySurvey(Survey):
         )
         starts = (start for name in sorted(self._list_names(path)) for start in self._starts.get(name, ()))
         return [start for start in starts if has_own_loader or not start.needs_loader]
+
+    def is_only_for_server_image(self, path: str, name: str) -> bool:
+        """Whether a variable such as POSTGRES_PASSWORD configures a stock image, and nothing of the app's reads it."""
+        prefix = next((prefix for prefix in _IMAGE_PREFIXES if name.startswith(prefix)), None)
+        if prefix is None or self.is_partial or re.search(rf"\$\{{?{name}\b", self.read_text(path)):
+            return False
+        # The app may build the name from its prefix, in any case. Its configuration may have the name too.
+        files = self.list_files(lambda file: may_set_defaults(file) or file.endswith((".json", ".properties")))
+        texts = (self.read_text(file).upper() for file in files if not read_compose_text(self, file))
+        return not any(prefix in text for text in texts)
 
     def find_overriding_reader(self, path: str) -> DotenvReader | None:
         """A loader of the app that prefers this file to the environment."""
@@ -250,6 +284,11 @@ class RepositorySurvey(Survey):
         return uses
 
     @cached_property
+    def _package_folders(self) -> Mapping[str, str]:
+        """The folder of each Node package, by its name."""
+        return {read_package(folder).name: folder for folder, names in self.folders.items() if "package.json" in names}
+
+    @cached_property
     def _starts(self) -> Mapping[str, Sequence[BrokenStart]]:
         """The starts, by each of their dotenv files."""
         starts = defaultdict(list)
@@ -295,7 +334,11 @@ class RepositorySurvey(Survey):
         return self._more_mentions[path]
 
     def _list_passed_to_docker(self, path: str, uses: Sequence[LoaderUse]) -> set[str]:
-        starts = [start for start in self._starts.get(path, ()) if start.is_repeated and not start.service]
+        starts = [
+            start
+            for start in self._starts.get(path, ())
+            if start.is_repeated and not (start.service and start.has_own_copy)
+        ]
         passed: list[Collection[str]] = []
         for use in uses:
             if use.loader == "docker-env-file":

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.dotenv.syntax.loaders import LOADERS, DotenvLoader
 
 from .files import list_parents, read_folder, read_text, remove_comments
@@ -33,6 +34,11 @@ PROCFILE_LOADERS: Final = {
 
 DOTENV_RUN: Final = r"run\b((?: +(?:-f +\S+|--file +\S+|--?\w\S*))*)"
 """The subcommand of dotenv 18's program, with its options. They end at the command that it starts."""
+
+VITE_PACKAGES: Final = (
+    "vite", "vite-plus", "astro", "@sveltejs/kit", "@react-router/dev", "vitepress", "vinxi", "sanity", "wxt",
+)  # fmt: skip
+"""Those that load the files of every mode, as Vite does. Vitest alone loads only the tests'."""
 
 _DOTENV_CLI_CALL: Final = r"(?<![\w.@-])dotenv(?:-cli)? +(?!run\b)\S"
 _SIGNS_OF_OTHER_TOOLS: Final = {"dotenv-expand": ("@adonisjs/core",), "dotenv-cli": ("prisma", "dotenv run")}
@@ -72,6 +78,12 @@ def list_listed_files(table: DotenvTable) -> list[str]:
     return sorted(row.listed_file for row in LOADERS.values() if row.listed_file in table.others)
 
 
+def list_borrowed_files(table: DotenvTable) -> list[str]:
+    """Return the entries of ``others`` that are other packages' dotenv files, which the folder's app loads."""
+    outside = [path for path in table.others if path.startswith(os.pardir) and is_dotenv_name(os.path.basename(path))]
+    return [path for path in outside if os.path.basename(os.path.dirname(path)) != os.pardir]
+
+
 def identify_dotenv_run(options: str) -> str:
     """Return the row's name for the options of `DOTENV_RUN`."""
     return "dotenv-override" if "--override" in options else "dotenv"
@@ -83,6 +95,8 @@ def _identify_tools(name: str, table: DotenvTable, top: str) -> list[str]:
     if name == "foreman" and len({*PROCFILE_LOADERS.values()}.intersection(table.loaders)) == 1:
         runners = map(_find_other_runner, _list_scripts(table.directory, top))
         return [next(filter(None, runners), name)]
+    if name == "vite":
+        return ["vitest" if _has_only_vitest(table.directory) else name]
     if name not in _SIGNS_OF_OTHER_TOOLS:
         return [name]
     text = read_text(os.path.join(table.directory, "package.json"))
@@ -94,6 +108,26 @@ def _identify_tools(name: str, table: DotenvTable, top: str) -> list[str]:
     if name == "dotenv-expand":
         return ["adonis" if "@adonisjs/core" in package.dependencies else name]
     return _list_tools_for_dotenv_cli(package) or [name]
+
+
+def _has_only_vitest(directory: str) -> bool:
+    """Whether a folder has Vitest, and no package that may load its files has Vite."""
+    text = read_text(os.path.join(directory, "package.json"))
+    if '"vite"' in text or not ("vitest" in text or _has_config(directory, "vitest")):
+        return False
+    from .packages import read_package
+    from .scripts.workspaces import list_packages
+
+    for folder in (directory, *list_packages(directory)):
+        package = read_package(folder)
+        names = {*package.dependencies, *" ".join(package.scripts).split()}
+        if not names.isdisjoint(VITE_PACKAGES) or _has_config(folder, "vite", "astro"):
+            return False
+    return True
+
+
+def _has_config(folder: str, *tools: str) -> bool:
+    return any(name.partition(".config.")[0] in tools for name in read_folder(folder).files)
 
 
 def _list_tools_for_dotenv_cli(package: PackageManifest) -> list[str]:

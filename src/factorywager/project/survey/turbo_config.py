@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import identify_path
-from factorywager.project.location import is_within
 
 from .files import get_table, join_paths, list_parents, read_json
 from .packages import read_package
@@ -25,8 +24,6 @@ DIGEST_VARIABLE: Final = "TURBO_FW_VALUES"
 PASSED_PATTERN: Final = "TURBO_FW_*"
 
 _FIRST_PASSING_VERSION: Final = (2, 9)  # it passes TURBO_* on by itself
-_INHERITED: Final = "$TURBO_EXTENDS$"
-_GLOB_PART: Final = r"\*\*/?|\[[^]]+\]|\{[^{}]*\}|."
 
 
 class TurboEntry(NamedTuple):
@@ -60,10 +57,6 @@ class TurboConfig(NamedTuple):
         """Return the value that these keys lead to, if there is one."""
         return get_table(self.document, *keys[:-1]).get(keys[-1])
 
-    def list_strings(self, *keys: str) -> list[str]:
-        value = self.get(*keys)
-        return [element for element in value if isinstance(element, str)] if isinstance(value, list) else []
-
     def list_tasks(self) -> list[str]:
         tasks = get_table(self.document, self.tasks_key)
         return [name for name in tasks if isinstance(tasks[name], dict)]
@@ -74,7 +67,7 @@ class TurboConfig(NamedTuple):
 
     def lists(self, name: str, *keys: str) -> bool:
         """Whether a list of variables has a name, also through a wildcard."""
-        return any(fnmatchcase(name, pattern) for pattern in self.list_strings(*keys))
+        return _matches(name, self.get(*keys))
 
 
 def read_config(folder: str) -> TurboConfig | None:
@@ -99,131 +92,100 @@ def find_root_config(directory: str, top: str) -> TurboConfig | None:
 # --- the digest ---------------------------------------------------------------------------------
 
 
-def list_digest_places(root: TurboConfig, dotenv_paths: Collection[str]) -> dict[TurboEntry, bool]:
-    """Return each list that needs the digest for one of these files, and whether it has it already.
+def list_missing_digest(root: TurboConfig, dotenv_paths: Collection[str]) -> list[TurboEntry]:
+    """Return `locate_digest`, if a task may hash one of these files without the digest.
 
-    The digest goes to the level at which the file is hashed, so that other tasks go on sharing their cache.
+    Which task inherits which input is Turborepo's affair, so any input in the workspace counts.
     """
-    global_keys = root.locate_global("globalEnv", "env")
-    is_global = root.lists(DIGEST_VARIABLE, *global_keys)
-    globs = [
-        *root.list_strings(*root.locate_global("globalDependencies", "inputs")),
-        *root.list_strings("globalDotEnv"),
-    ]
-    if _matches_any(globs, root.folder, root.folder, dotenv_paths):
-        return {TurboEntry(root.path, global_keys, DIGEST_VARIABLE): is_global}
+    if has_global_digest(root):
+        return []
+    if _may_select(_list_global_inputs(root), root, dotenv_paths):
+        return [locate_digest(root)]
 
-    places = {}
-    for package in (root.folder, *list_packages(root.folder)):
-        own = read_config(package) if package != root.folder else None
-        for definitions in _list_task_definitions(root, own, package):
-            if _matches_any(_list_inputs(definitions), package, root.folder, dotenv_paths):
-                config, keys = _locate_env(definitions)
-                env_lists = _list_in_effect(definitions, "env")
-                is_listed = any(owner.lists(DIGEST_VARIABLE, *env_keys) for owner, env_keys in env_lists)
-                places[TurboEntry(config.path, keys, DIGEST_VARIABLE)] = is_global or is_listed
-    return places
+    for definitions in _group_definitions(root).values():
+        hashing = [task for task in definitions if _may_select(_list_inputs(task), root, dotenv_paths)]
+        # Up to 2.0.0, the import wrote the digest into a task's `env`, which any other `env` may replace.
+        deciding = [*hashing, *(task for task in definitions if "env" in task)]
+        if hashing and not all(_matches(DIGEST_VARIABLE, task.get("env")) for task in deciding):
+            return [locate_digest(root)]
+    return []
 
 
-def may_replay(root: TurboConfig, missing: Collection[TurboEntry], command: str) -> bool:
-    """Whether a command may start a cached task that lacks one of these entries, which `turbo dev` often does not."""
-    configs = [root, *filter(None, map(read_config, list_packages(root.folder)))]
-    tasks = [(config, (config.tasks_key, key)) for config in configs for key in config.list_tasks()]
-
-    def list_names(words: Iterable[str]) -> set[str]:
-        return {word.lstrip("^").rpartition("#")[2] for word in words}
-
-    known = list_names(keys[1] for _, keys in tasks)
-    names = list_names(command.split()) & known or known
-    while True:
-        started = [(config, keys) for config, keys in tasks if list_names(keys[1:]) <= names]
-        needed = [word for config, keys in started for word in config.list_strings(*keys, "dependsOn")]
-        if list_names(needed) <= names:
-            break
-        names |= list_names(needed)
-
-    if any(len(entry.keys) < 3 for entry in missing):  # a global list
-        return any(config.get(*keys, "cache") is not False for config, keys in started)
-    return not names.isdisjoint(list_names(entry.keys[1] for entry in missing))
+def locate_digest(root: TurboConfig) -> TurboEntry:
+    """Return the digest's entry. No package can replace the global list, and an addition to it hides no other."""
+    return TurboEntry(root.path, root.locate_global("globalEnv", "env"), DIGEST_VARIABLE)
 
 
-_Definition = tuple[TurboConfig, tuple[str, ...]]  # a file, and the keys of a task or of one of its lists in it
+def has_global_digest(root: TurboConfig) -> bool:
+    """Whether every task hashes the digest."""
+    return root.lists(DIGEST_VARIABLE, *locate_digest(root).keys)
 
 
-def _list_task_definitions(root: TurboConfig, own: TurboConfig | None, package: str) -> Iterator[list[_Definition]]:
-    """Yield the definitions of each cached task of a package: that in its own file first, then the root's."""
-    is_root = package == root.folder
-    prefix = "//#" if is_root else f"{read_package(package).name}#"
-    root_tasks = root.list_tasks()
-    # The root runs only the tasks such as `//#lint`, unless the repository has no other package.
-    has_plain_tasks = not is_root or not list_packages(package)
-    key_by_task = {name: name for name in root_tasks if "#" not in name and has_plain_tasks}
-    key_by_task |= {name.removeprefix(prefix): name for name in root_tasks if name.startswith(prefix)}
-
-    own_tasks = [] if own is None else own.list_tasks()
-    for task in dict.fromkeys([*key_by_task, *own_tasks]):
-        definitions: list[_Definition] = []
-        if own is not None and task in own_tasks:
-            definitions.append((own, (own.tasks_key, task)))
-        if task in key_by_task:
-            definitions.append((root, (root.tasks_key, key_by_task[task])))
-        if not any(config.get(*keys) is False for config, keys in _list_in_effect(definitions, "cache")):
-            yield definitions
+def may_hash_dotenv(root: TurboConfig, dotenv_paths: Collection[str]) -> bool:
+    """Whether any task of the workspace may hash one of these files, or the digest in its place."""
+    if has_global_digest(root):
+        return True
+    tasks = [task for definitions in _group_definitions(root).values() for task in definitions]
+    return _may_select([*_list_global_inputs(root), *map(_list_inputs, tasks)], root, dotenv_paths)
 
 
-def _list_in_effect(definitions: Sequence[_Definition], key: str) -> Iterator[_Definition]:
-    """Yield where a task gets a setting from. A package's list replaces the root's, unless it asks to extend it."""
-    for config, keys in definitions:
-        if config.get(*keys, key) is not None:
-            yield config, (*keys, key)
-            if _INHERITED not in config.list_strings(*keys, key):
-                return
+def caches_by_file(root: TurboConfig, task: str, file_name: str) -> bool:
+    """Whether the root says that a task is cached, and has a package's file of this name among its inputs."""
+    definition = get_table(root.document, root.tasks_key, task)
+    if any(other.get("cache") is False for other in _group_definitions(root).get(task, ())):
+        return False
+    return any(fnmatchcase(file_name, glob.removeprefix("**/")) for glob in _list_globs(_list_inputs(definition)))
 
 
-def _list_inputs(definitions: Sequence[_Definition]) -> list[str]:
-    settings = [*_list_in_effect(definitions, "inputs"), *_list_in_effect(definitions, "dotEnv")]
-    return [glob for config, keys in settings for glob in config.list_strings(*keys)]
+def names_only_uncached_tasks(root: TurboConfig, words: Collection[str]) -> bool:
+    """Whether a command is one such as `turbo dev`, which has no use for the cache."""
+    tasks = [task for name, definitions in _group_definitions(root).items() if name in words for task in definitions]
+    return bool(tasks) and all(task.get("cache") is False and not task.get("dependsOn") for task in tasks)
 
 
-def _locate_env(definitions: Sequence[_Definition]) -> _Definition:
-    """Return the ``env`` that is in effect, which a new one would replace. Without any, it goes beside ``inputs``."""
-    if existing := next(_list_in_effect(definitions, "env"), None):
-        return existing
-    config, keys = next(iter([*_list_in_effect(definitions, "inputs"), *_list_in_effect(definitions, "dotEnv")]))
-    return config, (*keys[:-1], "env")
+def _group_definitions(root: TurboConfig) -> dict[str, list[Mapping[str, Any]]]:
+    """Return the definitions of each task in all of a workspace's files. ``web#build`` is one of ``build``."""
+    definitions: dict[str, list[Mapping[str, Any]]] = {}
+    for config in (root, *filter(None, map(read_config, list_packages(root.folder)))):
+        for name in config.list_tasks():
+            definitions.setdefault(name.rpartition("#")[2], []).append(config.get(config.tasks_key, name))
+    return definitions
 
 
-def _matches_any(globs: Sequence[str], folder: str, root: str, paths: Collection[str]) -> bool:
-    """Whether these globs, which start at a folder, select one of the paths. One with ``!`` excludes files."""
-    included: set[str] = set()
-    excluded: set[str] = set()
-    for glob in globs:
-        pattern = glob.removeprefix("!")
-        start = root if pattern.startswith("$TURBO_ROOT$/") else folder
-        pattern = pattern.removeprefix("$TURBO_ROOT$/").removeprefix("./")
-        while pattern.startswith("../"):
-            start, pattern = os.path.dirname(start), pattern[3:]
-
-        expression = _translate_glob(pattern) + "(?:/.*)?"  # a folder stands for its files
-        for path in paths:
-            relative = path.removeprefix(start + os.sep).replace(os.sep, "/")
-            if is_within(path, start) and re.fullmatch(expression, relative):
-                (excluded if glob.startswith("!") else included).add(path)
-    return bool(included - excluded)
+def _list_global_inputs(root: TurboConfig) -> list[Any]:
+    return [root.get(*root.locate_global("globalDependencies", "inputs")), root.get("globalDotEnv")]
 
 
-def _translate_glob(glob: str) -> str:
-    """Return the regular expression for a glob. In Turborepo, ``*`` matches a leading dot too."""
-    wildcards = {"**/": "(?:.*/)?", "**": ".*", "*": "[^/]*", "?": "[^/]"}
-    parts = []
-    for token in re.findall(_GLOB_PART, glob):
-        if token.startswith("{") and len(token) > 1:
-            parts.append(f"(?:{'|'.join(map(_translate_glob, token[1:-1].split(',')))})")
-        elif token.startswith("[") and len(token) > 1:
-            parts.append("[^/]")  # a wrong yes only adds the digest
-        else:
-            parts.append(wildcards.get(token) or re.escape(token))
-    return "".join(parts)
+def _list_inputs(task: Mapping[str, Any]) -> list[Any]:
+    return [task.get("inputs"), task.get("dotEnv")]
+
+
+def _list_globs(inputs: Any) -> list[str]:
+    """Return the strings that add files, also from an input that is an object. One with ``!`` only removes some."""
+    if isinstance(inputs, str):
+        return [] if inputs.startswith("!") else [inputs]
+    if isinstance(inputs, dict):
+        return _list_globs([*inputs.values()])
+    return [glob for part in inputs for glob in _list_globs(part)] if isinstance(inputs, list) else []
+
+
+def _may_select(inputs: Any, root: TurboConfig, paths: Collection[str]) -> bool:
+    """Whether inputs mention ``.env``, or have a glob for these files or their folders. A wrong yes costs little."""
+    names = {name for path in paths for name in path.removeprefix(root.folder).split(os.sep) if name}
+    for glob in _list_globs(inputs):
+        if ".env" in re.sub("[{}]", "", glob).replace(",", "."):
+            return True
+        # `src/**` stands for a folder, and `**` for every file.
+        *folders, last = glob.removesuffix("/**").removesuffix("/**/*").rstrip("/").split("/")
+        if not last.strip("*") and folders and folders[-1].strip("*."):
+            last = folders[-1]
+        if any(fnmatchcase(name, last) for name in names):
+            return True
+    return False
+
+
+def _matches(name: str, patterns: Any) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in _list_globs(patterns))
 
 
 # --- strict mode --------------------------------------------------------------------------------

@@ -210,6 +210,11 @@ def test_hook_loads_every_variable_of_a_one_megabyte_response_from_fw(hook):
     assert hook.start().keys() >= {*names}
 
 
+@pytest.mark.parametrize(("package", "asked"), [("turbo", "shop"), ("turbo-tool", None)])
+def test_of_the_global_programs_only_turborepo_gets_the_checkout_s_secrets(node, package, asked):
+    assert node.find_asked_folder(node.start(f"global/node_modules/{package}/bin/main")) == asked
+
+
 def test_node_passes_its_own_options_to_fw(node):
     node.write({"shop/app": PROGRAMS["node"]})
     assert " --no-warnings " in parse_environment(node.run("--no-warnings", "app"))["ASKED_FOR"]

@@ -242,6 +242,13 @@ def test_from_the_root_the_preload_lets_an_unimported_node_app_load_its_own_valu
     assert (variables["KEY"], variables["TURBO_FW_APP_1"]) == ("root", '["web", {"KEY": null}]')
 
 
+@pytest.mark.parametrize(("file", "keeps_own"), [(".env.development", True), (".env.production", False)])
+def test_an_unimported_app_keeps_the_value_of_the_file_that_its_mode_loads(shop: Checkout, file, keeps_own) -> None:
+    shop.add({".env": "KEY=root # comment"})
+    shop.write({f"web/{file}": "KEY=w", "web/package.json": '{"dependencies": {"gatsby": "5"}}'})
+    assert ("TURBO_FW_APP_1" in shop.deliver("make dev").variables) is keeps_own
+
+
 def test_run_sets_a_variable_that_an_app_overrides_if_the_shell_or_only_option_gives_it(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
     from_shell = shop.deliver("KEY=mine turbo run dev")

@@ -6,6 +6,8 @@ import json
 
 import pytest
 
+from factorywager.errors import ConflictError
+
 from ..checkout import NEXT, PRODUCTION, Checkout
 
 _DIGEST = "TURBO_FW_VALUES"
@@ -58,7 +60,10 @@ def test_each_set_of_values_gets_its_own_cache_while_the_entry_is_missing(shop: 
     assert shop.deliver(_BUILD).variables["TURBO_CACHE_DIR"] != first.variables["TURBO_CACHE_DIR"]
 
     for command in (f"TURBO_TOKEN=x {_BUILD}", f"TURBO_CACHE_DIR=x {_BUILD}", f"{_BUILD} --cache-dir=x"):
-        shop.deliver(command).assert_messages("warning: Turborepo may replay*run `fw import`")
+        delivered = shop.deliver(command)
+        delivered.assert_messages("warning: Turborepo replays no task*run `fw import`")
+        assert delivered.variables["TURBO_FORCE"] == "true"
+    assert "TURBO_FORCE" not in first.variables
     shop.deliver("TURBO_TOKEN=x next dev").assert_messages()
 
 
@@ -73,22 +78,28 @@ def test_run_warns_if_the_installed_turborepo_drops_the_references(
     shop.deliver(f"{_BUILD} --env-mode=loose").assert_messages()
 
 
-@pytest.mark.parametrize(
-    ("is_global", "task", "may_replay"),
-    [
-        (False, "dev", False),
-        (False, "lint", False),
-        (False, "start", True),
-        (False, "$TASK", True),
-        (True, "dev", False),
-        (True, "lint", True),
-    ],
-)
-def test_a_remote_cache_is_warned_of_only_for_a_task_that_lacks_the_entry(
-    shop: Checkout, is_global: bool, task: str, may_replay: bool
+@pytest.mark.parametrize(("task", "is_warned_of"), [("dev", False), ("start", True), ("$TASK", True)])
+def test_the_unused_cache_is_not_mentioned_for_a_task_that_has_none(
+    shop: Checkout, task: str, is_warned_of: bool
 ) -> None:
     _add_project(shop)
-    tasks = {"build": {"inputs": [".env"]}, "lint": {}, "dev": {"cache": False}, "start": {"dependsOn": ["^build"]}}
-    shop.write({"turbo.json": json.dumps({"tasks": tasks, "globalDependencies": [".env"] if is_global else []})})
-    message = "warning: Turborepo may replay" if may_replay else None
+    tasks = {"build": {"inputs": [".env"]}, "dev": {"cache": False}, "start": {"cache": False, "dependsOn": ["^build"]}}
+    shop.write({"turbo.json": json.dumps({"tasks": tasks})})
+    message = "warning: Turborepo replays no task" if is_warned_of else None
     shop.deliver(f"TURBO_TOKEN=x turbo run {task}").assert_messages(message)
+
+
+def test_a_cached_task_stops_if_only_its_own_script_has_run(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    _add_project(shop)
+    tasks = {"build": {"inputs": [".env*"]}, "dev": {"inputs": [".env*"], "cache": False}, "lint": {}}
+    shop.write({"turbo.json": json.dumps({"tasks": tasks, "globalEnv": [_DIGEST]})})
+    monkeypatch.setenv("TURBO_HASH", "0123")
+    for task in ("dev", "lint"):
+        monkeypatch.setenv("npm_lifecycle_event", task)
+        shop.deliver(f"next {task}")
+
+    monkeypatch.setenv("npm_lifecycle_event", "build")
+    with pytest.raises(ConflictError, match="would replay this build"):
+        shop.deliver("next build")
+    monkeypatch.setenv(_DIGEST, "4567")
+    shop.deliver("next build")

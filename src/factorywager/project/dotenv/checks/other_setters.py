@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
+from factorywager.model.shell import quote_argument
 from factorywager.project.dotenv.forms import find_reference_obstacle, is_store_first
 from factorywager.project.survey.defaults import find_default_files_by_name
+from factorywager.project.survey.scripts.workspaces import has_package
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -67,6 +69,8 @@ def list_setter_warnings(
             fix = "run `fw import` to prevent it"
         elif path in setters.values() and path not in layout.nearby.find_default_setters(hidden[0], in_tests=True):
             fix = "run `fw import`, so that `fw run` takes that file into account"
+        elif path not in setters.values() and has_package(os.path.dirname(path)) and _is_below(layout, path):
+            fix = f"to keep the app's own value in every start, run `fw import {quote_argument(format_path(path))}`"
         else:
             fix = "to accept this, add the file to `hides` under [dotenv] in factorywager.toml"
         warnings.append(SetterWarning(path, hidden, fix))
@@ -93,5 +97,8 @@ def _list_competing_paths(layout: DotenvLayout, name: str) -> list[str]:
 
 
 def _is_apps_secret(layout: DotenvLayout, file: DotenvFile, name: str) -> bool:
-    is_below = os.path.dirname(file.path).startswith(layout.table.directory + os.sep)
-    return is_below and file not in layout.imported and file.lines[name].form != "value"
+    return _is_below(layout, file.path) and file not in layout.imported and file.lines[name].form != "value"
+
+
+def _is_below(layout: DotenvLayout, path: str) -> bool:
+    return os.path.dirname(path).startswith(layout.table.directory + os.sep)

@@ -29,7 +29,7 @@ def is_used_throughout(
 
     file = next((file for file in layout.files if file.path == path), None)
     if file is not None:
-        if not _is_for_tests(layout, file) or not _has_loader(layout, file):
+        if not is_loaded_by_tests(layout, file):
             return False
         # With APP_ENV=test, every step is in that mode.
         if TEST in find_modes([], environment, layout.table.directory):
@@ -54,11 +54,9 @@ def is_evidently_unused(
     return not may_use_env_file(layout, argv) and TEST not in find_modes(script_text.split(), {}, directory)
 
 
-def _is_for_tests(layout: DotenvLayout, file: DotenvFile) -> bool:
-    return is_loaded_in(file.path, layout.table.directory, {TEST})
-
-
-def _has_loader(layout: DotenvLayout, file: DotenvFile) -> bool:
-    """Whether something loads a file for tests. `DotenvLayout.is_unread` only assumes that."""
+def is_loaded_by_tests(layout: DotenvLayout, file: DotenvFile) -> bool:
+    """Whether a file is for tests, and something loads it. `DotenvLayout.is_unread` only assumes that."""
+    if not is_loaded_in(file.path, layout.table.directory, {TEST}):
+        return False
     is_chosen = any(loader.modes for loader in layout.loaders) and os.path.dirname(file.path) == layout.table.directory
     return is_chosen or layout.is_listed(file) or layout.is_named_in_code(file)

@@ -11,6 +11,7 @@ from factorywager.model import Secret
 from factorywager.project.dotenv.resolving import describe_absent
 from factorywager.project.outcome import ValueOutcome, ValueStatus
 
+from .absent_loaders import drop_absent_loaders
 from .delivery import DotenvDelivery
 from .routing import VariableRouter
 
@@ -55,6 +56,8 @@ def deliver(
 
         request = adapt_request(resolver, request)
     router = router or open_router(resolver, request)
+    for layout in resolver.dotenv.layouts:
+        drop_absent_loaders(layout, request, router)
     required = relax_requirements(resolver, request, outcomes, router)
     (require or resolver.require)(required)
 

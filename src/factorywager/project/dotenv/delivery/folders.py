@@ -62,7 +62,12 @@ class FolderDelivery:
             self.router.reported.update(names)
 
     def deliver(
-        self, resolver: Resolver, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]
+        self,
+        resolver: Resolver,
+        layout: DotenvLayout,
+        values: Mapping[str, str],
+        plain: dict[str, str],
+        files: Sequence[DotenvFile] | None = None,
     ) -> Flow[None]:
         """Set the variables of the references in one folder's files, and read the secrets that ``values`` lacks.
 
@@ -70,6 +75,7 @@ class FolderDelivery:
             values: the values that have been read already, by variable.
             plain: the plain variables so far. This method adds those of undeclared secrets and of mode files, and
                 removes those that a loader would alter.
+            files: the only ones that the program loads, if that is known.
         """
         self.layouts.append(layout)
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
@@ -79,7 +85,7 @@ class FolderDelivery:
         self._warn_of_op_references(layout, plain)
         yield from self._report_hidden_values(resolver, layout)
 
-        for file in layout.imported:
+        for file in layout.imported if files is None else files:
             if self.router.may_load(layout, file):
                 yield from self._deliver_file(resolver, layout, file, known_values, plain)
                 continue

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError, join_hint
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.inherited import find_app_layout
-from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE
 from factorywager.project.manifest.compiled import DotenvTable
 
+from .absent_loaders import drop_absent_loaders
+from .borrowed_files import open_owners
 from .folders import FolderDelivery, is_reference_enough
 from .member_variables import MemberVariables
 from .setting_values import choose_settings
@@ -73,6 +75,7 @@ class MemberDelivery:
         for member in self._resolver.open_members():
             with closing(member):
                 layout = find_app_layout(member) or _make_empty_layout(member)
+                drop_absent_loaders(layout, request, self._folders.router)
                 member_variables.record_files(member, layout)
                 member_variables.record_test_files(member, layout)
                 if request.is_hook and not request.is_trial and not member.is_allowed():
@@ -87,7 +90,7 @@ class MemberDelivery:
 
         # An export or the library may stand in for the app's loader.
         if request.is_for_run and not request.is_trial:
-            for folder, names in find_unimported_owners(self._resolver, shared_values, request.argv).items():
+            for folder, names in find_unimported_owners(self._resolver, shared_values, self._folders.router).items():
                 member_variables.record_unimported(folder, names)
 
         self.services |= member_variables.merge_into(plain)
@@ -96,6 +99,21 @@ class MemberDelivery:
             arrivals.add_settings(profile.layout, {name: profile.settings[name] for name in profile.preloaded})
         self._preload_apps(arrivals, plain)
         self.conflicts = member_variables.conflicts
+
+    def deliver_borrowed(self, layout: DotenvLayout, plain: dict[str, str]) -> Flow[None]:
+        """Deliver the secrets of other packages' files that an app loads, such as ``../../packages/db/.env``."""
+        for owner, files in open_owners(self._resolver, layout):
+            with closing(owner):
+                if self._request.is_hook and not owner.is_allowed():
+                    continue
+                values = yield from self._read_member(owner, {name for file in files for name in file.lines})
+                needed = yield from self._deliver_member(owner, values, files)
+                needed |= self._choose_profile_settings(owner, owner.dotenv.layouts[-1], values)
+            # The app's own line or declaration decides on a variable that it has too.
+            for name in needed.keys() - plain.keys() - self._resolver.manifest.declarations.keys():
+                if layout.find_line(name) is None and name not in self._request.environment:
+                    plain[name] = needed[name]
+                    self.services[name] = owner.manifest.service
 
     def _preload_apps(self, arrivals: Arrivals, plain: Mapping[str, str]) -> None:
         """Set the variables from which Node's preload takes each app's values."""
@@ -112,7 +130,7 @@ class MemberDelivery:
         self._folders.references.loaders_to_preload.add(LOADERS["dotenv"])
         self.preloaded_apps = len(arrivals.preloaded)
 
-    def _choose_on_missing(self, member: Resolver) -> OnMissing:
+    def _choose_on_missing(self, member: Resolver, *, is_needed: bool = False) -> OnMissing:
         """A developer may work on one app and lack the others' secrets, but no app is deployed without its own."""
         if self._request.is_hook or not member.manifest.has_selected_profile:
             return "warn"
@@ -120,7 +138,7 @@ class MemberDelivery:
 
         if not is_deploying(member):
             return "warn"
-        may_start = self._folders.router.may_start_app(member.project.directory, member.project.root)
+        may_start = is_needed or self._folders.router.may_start_app(member.project.directory, member.project.root)
         return "raise" if may_start else "ignore"
 
     def _read_unimported_member(self, member: Resolver) -> Flow[dict[str, str]]:
@@ -146,8 +164,8 @@ class MemberDelivery:
         self._folders.reader.secrets.extend(values.items())
         return values
 
-    def _read_member(self, member: Resolver) -> Flow[dict[str, str]]:
-        """Return the stored values of one member's own variables, as far as the program may get them."""
+    def _read_member(self, member: Resolver, only: Collection[str] | None = None) -> Flow[dict[str, str]]:
+        """Return the stored values of one member's variables, or of some, as far as the program may get them."""
         request = self._request
         # A member's layouts go from the repository's root down, so the last one is that of its own folder.
         layout = member.dotenv.layouts[-1]
@@ -156,7 +174,7 @@ class MemberDelivery:
 
         names = []
         for name in layout.table.variables:
-            if not request.may_deliver(name):
+            if not request.may_deliver(name) or (only is not None and name not in only):
                 continue
             if not member.manifest.declarations[name].allows_delivery(request.level):
                 continue
@@ -164,14 +182,20 @@ class MemberDelivery:
             if member.manifest.has_selected_profile or not _is_overridden_by_line(member, name):
                 names.append(name)
 
-        on_missing = self._choose_on_missing(member)
+        on_missing = self._choose_on_missing(member, is_needed=only is not None)
         values = yield from self._folders.reader.resolve_values(member, names, on_missing=on_missing)
         self._folders.reader.secrets.extend(values.items())
         self.stored_names += values
         return values
 
-    def _deliver_member(self, member: Resolver, values: Mapping[str, str]) -> Flow[dict[str, str]]:
-        """Set the variables of one member's references, and return the plain variables that the member needs."""
+    def _deliver_member(
+        self, member: Resolver, values: Mapping[str, str], files: Sequence[DotenvFile] | None = None
+    ) -> Flow[dict[str, str]]:
+        """Set the variables of one member's references, and return the plain variables that the member needs.
+
+        Args:
+            files: the only ones that the program loads, if that is known.
+        """
         layout = member.dotenv.layouts[-1]
         yield from self._folders.restore_misread_lines(layout)
         yield from self._folders.turn_comments_into_references(member, values)
@@ -191,7 +215,7 @@ class MemberDelivery:
             if self._folders.router.can_set_directly(layout, name, value, is_stored=True):
                 plain[name] = value
 
-        yield from self._folders.deliver(member, layout, values, plain)
+        yield from self._folders.deliver(member, layout, values, plain, files)
         return plain
 
     def _note_profile(self, member: Resolver, layout: DotenvLayout, values: Mapping[str, str]) -> None:
@@ -204,19 +228,24 @@ class MemberDelivery:
         self.own_names.update(layout.table.variables)
         if not self._folders.router.may_start_app(layout.table.directory, self._resolver.project.directory):
             return
+        settings = self._choose_profile_settings(member, layout, values)
+        has_node = any(loader.runtime == NODE for loader in layout.loaders)
+        is_node_app = has_node or (not layout.loaders and os.path.isfile(layout.resolve_path("package.json")))
+        self.profiles.append(
+            MemberProfile(layout, values, settings, settings if is_node_app and request.is_for_run else ())
+        )
+
+    def _choose_profile_settings(
+        self, member: Resolver, layout: DotenvLayout, values: Mapping[str, str]
+    ) -> dict[str, str]:
+        request = self._request
         candidates = {
             name: layout
             for name, owner in member.dotenv.settings.items()
             if owner is layout and layout.is_set_by_profile(name) and request.may_deliver(name)
         }
         settings = choose_settings(request, self._folders.router, candidates, values)
-        settings |= member.dotenv.escape_lines(settings)
-
-        has_node = any(loader.runtime == NODE for loader in layout.loaders)
-        is_node_app = has_node or (not layout.loaders and os.path.isfile(layout.resolve_path("package.json")))
-        self.profiles.append(
-            MemberProfile(layout, values, settings, settings if is_node_app and request.is_for_run else ())
-        )
+        return settings | member.dotenv.escape_lines(settings)
 
 
 def _make_empty_layout(member: Resolver) -> DotenvLayout:

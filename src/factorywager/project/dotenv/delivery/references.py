@@ -100,7 +100,8 @@ class ReferenceVariables:
 
         if encoded_value is None:
             raise _make_altered_error(self._resolver, file, name)
-        self.loaders_to_preload.update(loaders_to_preload)
+        # If a loader that seemed to be absent runs after all, it must not yield the reference's text.
+        self.loaders_to_preload.update(loaders_to_preload, filter(lambda row: row.preloadable, layout.dropped_loaders))
         self._variables[reference_variable] = encoded_value
         if encoded_value != value:
             self._secrets_to_mask.append((name, encoded_value))

@@ -14,8 +14,10 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.resolver import Resolver
 
+    from .routing import VariableRouter
 
-def find_unimported_owners(root: Resolver, values: Mapping[str, str], argv: Sequence[str]) -> dict[str, list[str]]:
+
+def find_unimported_owners(root: Resolver, values: Mapping[str, str], router: VariableRouter) -> dict[str, list[str]]:
     """Return, by an app's folder, those of the root's plain variables that would replace a value of the app's."""
     owners: dict[str, list[str]] = {}
     for name, value in values.items():
@@ -24,15 +26,17 @@ def find_unimported_owners(root: Resolver, values: Mapping[str, str], argv: Sequ
         if layout is None or layout.loaders or layout.is_set_by_profile(name):
             continue
         for file in layout.find_rivals(name, layout.find_primary_file(name)):
-            has_own_value = _is_unimported_app_s(root, layout, file) and _has_other_value(layout, file, name, value)
-            if has_own_value and _can_go_without(name, file, argv):
+            has_own_value = _is_unimported_app_s(root, layout, file, router) and _has_other_value(
+                layout, file, name, value
+            )
+            if has_own_value and _can_go_without(name, file, router.argv):
                 owners.setdefault(os.path.dirname(file.path), []).append(name)
     return owners
 
 
-def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile) -> bool:
-    folder, name = os.path.split(file.path)
-    if name not in USUAL_NAMES or file in layout.imported or layout.may_override(file):
+def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile, router: VariableRouter) -> bool:
+    folder = os.path.dirname(file.path)
+    if not _is_chosen(layout, file, router) or file in layout.imported or layout.may_override(file):
         return False
     directory = root.project.directory
     if not is_within(folder, directory) or has_manifest(folder):
@@ -40,6 +44,13 @@ def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile)
     from factorywager.project.survey.scripts.tested_apps import find_app
 
     return find_app(folder, directory) == folder
+
+
+def _is_chosen(layout: DotenvLayout, file: DotenvFile, router: VariableRouter) -> bool:
+    """Whether an app's loader would choose a file for this command. The router has decided on those of tests."""
+    if file.mode is None:
+        return os.path.basename(file.path) in USUAL_NAMES
+    return file.mode == "development" or router.is_used_by_build(file)
 
 
 def _can_go_without(name: str, file: DotenvFile, argv: Sequence[str]) -> bool:

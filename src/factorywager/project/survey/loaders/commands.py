@@ -78,7 +78,10 @@ _ASSIGNMENT: Final = re.compile(
     r"""(\$\(.{0,200}\))?(\S{0,200}\.env[\w.]*(?:["']?\})?)["']?(?: +#.*| *)$"""
 )
 
-_SUDO: Final = Caveat("{evidence} starts the app with sudo, which drops the secrets moved from {file}; use `sudo -E`")
+_SUDO: Final = Caveat(
+    "{evidence} starts the app with sudo, which drops the secrets moved from {file}; use `sudo -E`",
+    loss="{evidence} starts the app with sudo, which would drop it; use `sudo -E`, and import again",
+)
 _HATCH: Final = Caveat(
     "{evidence} limits Hatch's environment with `env-include`, which can hide the secrets moved from {file}"
 )

@@ -18,7 +18,6 @@ from .paths import parse_dotenv_path
 from .uses import Caveat, LoaderUse
 
 _UNREADABLE: Final = "; check that its containers still get the secrets from {file}"
-_RAW: Final = Caveat("{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets")
 
 
 def find_compose_uses(survey: Survey, path: str) -> Iterator[LoaderUse]:
@@ -68,6 +67,6 @@ def _find_service_uses(path: str, service: Mapping[str, Any]) -> Iterator[Loader
         if not paths and (name := expand_defaults(word)) and "$" not in name and "*" not in name:
             paths = join_paths(folder, [name])
         if isinstance(env_file, dict) and env_file.get("format") == "raw":
-            yield LoaderUse("docker-env-file", path, paths, _RAW)
+            yield LoaderUse("docker-env-file", path, paths)
         else:
             yield LoaderUse("compose-env-file", path, paths)

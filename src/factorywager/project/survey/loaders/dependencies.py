@@ -9,6 +9,7 @@ from typing import Final
 from factorywager.project.dotenv.syntax.loaders import UNKNOWN
 from factorywager.project.survey.files import Survey, join_paths
 from factorywager.project.survey.packages import PackageManifest
+from factorywager.project.survey.recorded_loaders import VITE_PACKAGES
 from factorywager.project.survey.serverless_config import SERVERLESS_PLUGIN
 
 from .code import MODE_FILES, STANDARD_FILES
@@ -27,11 +28,8 @@ _FRAMEWORKS: Final[Mapping[str, _LoaderTable]] = {
         "next": ("next", STANDARD_FILES),
         # dotenv-expand with Next's order of files, in which tests skip .env.local
         **dict.fromkeys(("expo", "react-scripts", "parcel"), ("next", STANDARD_FILES)),
-        **dict.fromkeys(
-            ("vite", "vitest", "astro", "@sveltejs/kit", "@react-router/dev", "vitepress", "vinxi", "sanity", "wxt"),
-            ("vite", MODE_FILES),
-        ),
-        "vite-plus": ("vite", MODE_FILES),
+        **dict.fromkeys(VITE_PACKAGES, ("vite", MODE_FILES)),
+        "vitest": ("vite", (*_WITH_LOCAL, ".env.test", ".env.test.local")),
         **dict.fromkeys(("nuxt", "nuxt3", "nitropack", "nitro"), ("dotenv-expand", _ONLY_DOTENV)),
         **dict.fromkeys(("@vue/cli-service", "@rsbuild/core", "nx"), ("dotenv-expand-modes", MODE_FILES)),
         "@adonisjs/core": ("adonis", MODE_FILES),

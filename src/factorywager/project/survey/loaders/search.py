@@ -12,6 +12,7 @@ from factorywager.flow.progress import track_search
 from factorywager.model.paths import make_relative_path
 from factorywager.project.dotenv.node_shim import can_use_shim
 from factorywager.project.dotenv.syntax.loaders import LOADERS
+from factorywager.project.location import is_within
 from factorywager.project.survey.files import Survey, decode_text, join_paths
 from factorywager.project.survey.packages import PackageManifest, read_any_package
 
@@ -123,6 +124,15 @@ def _share_with_dependents(survey: Survey, uses: list[LoaderUse], packages: list
             if library.name in app.dependencies:
                 shared.append(use._replace(paths=join_paths(app.folder, file_names)))
     return shared
+
+
+def loads_own_file(survey: Survey, use: LoaderUse, library: str) -> bool:
+    """Whether a use is in a library's code, and finds its files from there, whichever app imports it."""
+    if not is_within(use.evidence, library) or _NOT_LIBRARY.search(use.evidence[len(library) :]):
+        return False
+    return any(
+        word in survey.read_text(use.evidence) for word in ("__dirname", "import.meta.dirname", "import.meta.url")
+    )
 
 
 def _find_bun_uses(survey: Survey, packages: list[PackageManifest]) -> Iterator[LoaderUse]:

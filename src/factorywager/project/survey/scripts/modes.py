@@ -46,7 +46,7 @@ def find_modes(
     text = " ".join(map(_remove_false_signs, [*short_words, *scripts]))
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
-    if _has_test_word(text) or short_words[:2] == ["npm", "t"]:
+    if has_test_word(text) or short_words[:2] == ["npm", "t"]:
         modes.append(TEST)
     elif "task" in text or "just" in text:  # else nothing need be imported
         modes += _find_task_modes(argv, directory, tables)
@@ -69,7 +69,8 @@ def _remove_false_signs(text: str) -> str:
     return _FOLDER.sub(" ", text)
 
 
-def _has_test_word(text: str) -> bool:
+def has_test_word(text: str) -> bool:
+    """Whether a text has a word such as ``test`` or ``pytest``."""
     return not set(_WORD.findall(text)).isdisjoint(TEST_WORDS)
 
 
@@ -77,7 +78,7 @@ def _find_task_modes(argv: Sequence[str], directory: str, tables: Sequence[Doten
     from factorywager.project.survey.tasks.outline import read_reachable_text
 
     text = read_reachable_text(argv, directory)
-    if text is not None and not _has_test_word(text):
+    if text is not None and not has_test_word(text):
         return []
     from factorywager.project.survey.tasks.task_runners import find_started_tasks
     from factorywager.project.survey.tasks.task_tests import is_test_run

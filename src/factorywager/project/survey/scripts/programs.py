@@ -28,6 +28,7 @@ _RUNTIME_PROGRAMS: Final = {
     PYTHON: r"python[\d.]*|py|manage\.py|django-admin|flask|fastapi|uvicorn|gunicorn|celery|alembic|pytest",
     NODE: "|".join(NODE_PROGRAMS),
 }
+_INTERPRETERS: Final = ("php", "ruby", "rails", "java", "deno", "bun")
 # The programs that only run tests, and how the names of the files end in which those tests may have a default.
 _TEST_RUNNERS: Final = {
     r"pytest|unittest|manage\.py test": (".py", ".ini", ".cfg", ".toml"),
@@ -112,6 +113,15 @@ def is_read_only_by_node(name: str, argv: Sequence[str], package: str) -> bool:
         return False
     steps = [step for script in scripts for step in split_line(script, package)]
     return all(find_runtime(step.words[0]) == NODE or _is_tooling_step(step) for step in steps)
+
+
+def runs_app(step: Step) -> bool:
+    """Whether a step runs the project's own code: through a runtime, a compiler's ``run``, or as a file."""
+    program, *arguments = step.words
+    if program in ("go", "cargo", "dotnet"):
+        return arguments[:1] == ["run"]
+    is_file = "/" in step.argv[-len(step.words)] and "node_modules" not in step.line
+    return is_file or program in _INTERPRETERS or find_runtime(program) is not None
 
 
 def is_test_step(step: Step) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from factorywager.model.paths import format_path, make_relative_path
@@ -68,6 +68,14 @@ def list_selected_packages(line: str, directory: str, root: str) -> list[str]:
 def depends_on(package: str, other: str) -> bool:
     """Whether one package lists another, whose tasks Turborepo or Nx may then run first."""
     return read_package(other).name in read_package(package).dependencies
+
+
+def list_libraries(package: str, folders: Mapping[str, str]) -> list[str]:
+    """The packages of a workspace on which one depends, also through others, given the folder of each name."""
+    needed = [package]
+    for folder in needed:  # the list grows
+        needed += {folders[name] for name in read_package(folder).dependencies if name in folders}.difference(needed)
+    return needed[1:]
 
 
 def starts_turborepo(argv: Sequence[str], directory: str) -> bool:

@@ -48,7 +48,7 @@ def find_command_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
     """The starts in one file, if it is a script or a README."""
     for command, folders in _split_commands(survey, path, _read_commands(survey, path)):
         for start in _find_docker_starts(survey, path, _WORKING_FOLDER.sub(".", command), folders):
-            yield start._replace(is_repeated=not _is_readme(path), way="docker run")
+            yield start._replace(is_repeated=not _is_readme(path), is_certain=not _is_readme(path), way="docker run")
         yield from _find_manager_starts(survey, path, command)
 
 

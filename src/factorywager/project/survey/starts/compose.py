@@ -26,6 +26,10 @@ _CONTAINER: Final = (
     "the container has its own copy of {file}, and will not get {all_names} from it; list each one, without a value, "
     "under the service's `environment`, and start Compose with `{run}`"
 )
+_RAW: Final = (
+    "the container reads {file} with `format: raw`, and will not get {all_names} from it; list each one, without a "
+    "value, under the service's `environment`, and start Compose with `{run}`"
+)
 BUILD_ADVICE: Final = "; a build step that needs one must get it as a build secret"
 
 
@@ -48,13 +52,27 @@ def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> I
     """
     for service in services:
         layers = _list_layers(service, services)
+        passed = {name for layer in layers for name in layer.list_variables()}
+        raw_files = service.list_raw_env_files()
+        if raw_files:
+            yield BrokenStart(
+                _RAW,
+                service.path,
+                raw_files,
+                set(passed),
+                is_repeated=True,
+                needs_all=True,
+                service=service.name,
+                is_certain=True,
+                is_built=True,
+            )
         if any(_SERVER_IMAGE.fullmatch(expand_defaults(layer.definition.get("image"))) for layer in layers):
             continue
         env_files = [path for layer in layers for path in layer.list_env_files()]
         if env_files and not any(map(os.path.isfile, env_files)):  # it is for another machine
             continue
 
-        passed = {name for layer in layers for name in layer.list_variables()}
+        is_default = is_default_file(service.path) and not any("profiles" in layer.definition for layer in layers)
         passed.update(name for path in env_files for name in index_lines(survey.read_text(path)))
         mounts = service.list_mounts()
         for file in _list_visible_files(survey, service, mounts, is_app_known=bool(env_files)):
@@ -72,8 +90,8 @@ def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> I
                 has_own_copy=True,
                 service=service.name,
                 way="dev container" if is_for_dev_container(service.path) else "",
-                is_default=is_default_file(service.path)
-                and not any("profiles" in layer.definition for layer in layers),
+                is_default=is_default,
+                is_certain=is_default and not is_for_dev_container(service.path),
                 is_built=any("build" in layer.definition for layer in layers),
             )
 

@@ -27,6 +27,7 @@ class BrokenStart(NamedTuple):
         is_python: whether the Python start hook gives it the secrets.
         service: its name in a Compose file.
         is_default: whether a plain `docker compose up` starts that service.
+        is_certain: whether it uses this checkout's files as they are, so that a secret which it misses is lost.
         is_built: whether the project builds that service's image.
         way: what the list of side notes calls it, such as ``editor``.  Without one, it is always a warning.
     """
@@ -43,6 +44,7 @@ class BrokenStart(NamedTuple):
     is_python: bool = False
     way: str = ""
     is_default: bool = False
+    is_certain: bool = False
     is_built: bool = False
 
 

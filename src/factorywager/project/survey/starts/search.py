@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from factorywager.formats.compose import ComposeService, list_valid_services
-from factorywager.formats.dockerfile import is_dockerfile, list_copied_files
+from factorywager.formats.dockerfile import is_dockerfile, list_copied_files, names_file
 from factorywager.project.survey.compose import read_compose_text
 from factorywager.project.survey.files import Survey, is_template, join_paths
 from factorywager.project.survey.loaders.uses import LoaderUse
@@ -59,6 +59,8 @@ def _find_image_starts(
             has_own_file = survey.has_dotenv(join_paths(folder, [".env"])[0])
             context = folder if has_own_file else survey.find_project(folder)
             files = list_copied_files(survey.dotenv_files, path, context, survey.read_text)
-            yield BrokenStart(
-                _COPIED + BUILD_ADVICE, path, files, needs_loader=True, has_own_copy=True, way="Docker image"
-            )
+            start = BrokenStart(_COPIED + BUILD_ADVICE, path, files, needs_loader=True, has_own_copy=True)
+            # `COPY . .` may take the file by accident. One that is named is the container's configuration.
+            named = [file for file in files if names_file(survey.read_text(path), os.path.basename(file))]
+            yield start._replace(paths=named, is_certain=True)
+            yield start._replace(paths=[file for file in files if file not in named], way="Docker image")

@@ -92,16 +92,18 @@ def find_installed_starts(survey: Survey) -> Iterator[BrokenStart]:
             named = [os.path.join(*working[-1:], file) for file in _list_unit_files(text)]
             named += _list_loaded_files(survey, path, text, working[-1:])
             if files := _find_same_files(survey, named):
-                yield BrokenStart(_choose_advice(text), path, files, is_repeated=True)
+                yield BrokenStart(_choose_advice(text), path, files, is_repeated=True, is_certain=True)
                 continue
             beside = (os.path.join(directory, ".env") for directory in working)
-            yield BrokenStart(_SYSTEMD, path, _find_same_files(survey, beside), needs_loader=True, is_repeated=True)
+            yield BrokenStart(
+                _SYSTEMD, path, _find_same_files(survey, beside), needs_loader=True, is_repeated=True, is_certain=True
+            )
 
     for folder in (os.path.join(config, "containers", "systemd"), _SYSTEM_QUADLETS):
         for path in read_folder(folder).list_files(is_quadlet_file):
             text = survey.read_text(path)
             files = _find_same_files(survey, join_paths(folder, _list_quadlet_files(text)))
-            yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
+            yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True, is_certain=True)
 
 
 def find_php_starts(survey: Survey, uses: Iterable[LoaderUse]) -> Iterator[BrokenStart]:

@@ -1,0 +1,48 @@
+"""Find the projects that have imported the dotenv files which an app loads from other packages."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from factorywager.errors import NotFoundError
+from factorywager.project.location import is_within
+from factorywager.project.profile_inheritance import is_deploying
+from factorywager.project.survey.recorded_loaders import list_borrowed_files
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.resolver import Resolver
+
+
+def open_owners(app: Resolver, layout: DotenvLayout) -> Iterator[tuple[Resolver, list[DotenvFile]]]:
+    """Yield a resolver for each such project, with those files. The caller closes it.
+
+    Raises:
+        ArgumentValueError: the app is deployed with a profile that the other project lacks.
+    """
+    # A manifest may come with a clone, and must get nothing from another repository.
+    paths = [path for path in map(layout.resolve_path, list_borrowed_files(layout.table)) if _is_own(layout, path)]
+    served = {own.table.directory for own in app.dotenv.layouts}
+    for folder in dict.fromkeys(map(os.path.dirname, paths)):
+        try:
+            owner = app.open_directory(folder, profile=None)
+        except NotFoundError:  # the file is in plaintext
+            continue
+        theirs = owner.dotenv.layouts[-1] if owner.dotenv.layouts else None
+        files = [file for file in theirs.imported if file.path in paths] if theirs else []
+        if not theirs or not files or theirs.table.directory in served or owner.project.root != app.project.root:
+            owner.close()
+            continue
+
+        served.add(theirs.table.directory)
+        if app.manifest.has_selected_profile and not owner.manifest.has_selected_profile and is_deploying(app):
+            owner.close()
+            owner = app.open_directory(folder, app.manifest.profiles[-1])
+        yield owner, files
+
+
+def _is_own(layout: DotenvLayout, path: str) -> bool:
+    file = layout.read_file(path)
+    return file is not None and is_within(file.real_path, layout.search_root)

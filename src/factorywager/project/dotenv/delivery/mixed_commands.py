@@ -1,0 +1,142 @@
+"""Stop a command that starts both tests and the app, if one variable would have to have a value for each."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from itertools import dropwhile
+from typing import TYPE_CHECKING, Final
+
+from factorywager.errors import ConflictError
+from factorywager.model.paths import format_path, get_current_directory
+from factorywager.model.plurals import join_first
+from factorywager.project.survey.files import PACKAGE_MANAGERS, identify_runner
+from factorywager.project.survey.scripts.command_steps import Step, split_line
+from factorywager.project.survey.scripts.modes import TEST, find_modes, has_test_word, is_test_path
+from factorywager.project.survey.scripts.programs import (
+    always_runs_tests,
+    is_served_by,
+    is_test_step,
+    is_tooling,
+    runs_app,
+)
+from factorywager.project.survey.scripts.started_code import read_shell_script
+from factorywager.project.survey.tasks.make_recipes import list_recipe_lines
+
+from .certainty import is_loaded_by_tests
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvLayout
+
+    from .routing import VariableRouter
+    from .runner_files import RunnerFiles
+
+_GOAL_RUNNERS: Final = ("make", "just", "task")
+
+
+def settle_test_values(
+    layout: DotenvLayout,
+    name: str,
+    paths: Sequence[str],
+    winners: list[str],
+    router: VariableRouter,
+    runners: RunnerFiles,
+) -> list[str]:
+    """Return the files whose value the command takes in place of the stored one, after a look at its steps.
+
+    Args:
+        paths: the files that have another value for the variable.
+        winners: those of them that win if the command's mode alone decides.
+
+    Raises:
+        ConflictError: the tests need such a file's value, and another step the stored one.
+    """
+    test_paths = [path for path in paths if _is_for_tests(layout, path)]
+    # A task's own value wins too, but another task may lack one.
+    task_paths = [path for path in winners if identify_runner(path) and not runners.has_own_value_throughout(name)]
+    if (
+        not (test_paths or task_paths)
+        or _is_meant_for_tests(router)
+        or any(runners.exports(file.path) for file in layout.imported)
+    ):
+        return winners
+    steps = [step for step in _list_steps(router.argv, runners) if not is_tooling(step.words)]
+    is_withheld = bool(task_paths) or not set(test_paths).isdisjoint(winners)
+
+    if not any(map(_may_run_tests, steps)):
+        # Only the name of a task, such as `config-test`, has suggested tests.
+        return [path for path in winners if path not in test_paths] if any(map(runs_app, steps)) else winners
+
+    others = [step for step in steps if not _may_run_tests(step)]
+    if is_withheld:
+        # What comes before the tests prepares them.
+        is_in_order = os.path.basename(router.argv[0]) != "make"
+        later = dropwhile(lambda step: is_in_order and not _may_run_tests(step), steps)
+        others = [step for step in later if step in others and runs_app(step)]
+    for path in (*test_paths, *task_paths) if others else ():
+        if tests := [step for step in steps if _may_use(step, path, is_withheld=is_withheld)]:
+            raise _make_error(layout, name, path, tests[0])
+    return winners
+
+
+def _is_for_tests(layout: DotenvLayout, path: str) -> bool:
+    if identify_runner(path) or path in map(layout.resolve_path, layout.table.hides):
+        return False
+    file = next((file for file in layout.files if file.path == path), None)
+    return is_test_path(path, layout.table.directory) if file is None else is_loaded_by_tests(layout, file)
+
+
+def _is_meant_for_tests(router: VariableRouter) -> bool:
+    """Whether the caller's mode, or the name of what was typed, makes every step a part of the tests."""
+    if not router.argv or TEST in find_modes([], router.environment, get_current_directory()):
+        return True
+    program, *arguments = router.argv
+    if os.path.basename(program) in _GOAL_RUNNERS:
+        goals = [word for word in arguments if not word.startswith("-") and "=" not in word]
+        return bool(goals) and all(map(has_test_word, goals))
+    if program in PACKAGE_MANAGERS:
+        return arguments[:1] == ["t"] or has_test_word(" ".join(arguments))
+    return "-c" not in arguments and has_test_word(" ".join(map(os.path.basename, router.argv)))
+
+
+def _list_steps(argv: Sequence[str], runners: RunnerFiles) -> list[Step]:
+    """Return the steps that a command runs under no condition."""
+    directory = get_current_directory()
+    if os.path.basename(argv[0]) == "make":
+        return [step for line in list_recipe_lines(argv[1:], directory) for step in split_line(line, directory)]
+    script = next(filter(None, map(read_shell_script, argv[:2])), "")
+    if always_runs_tests(script, directory):
+        return split_line(script, directory)
+    return runners.list_steps_in_order()
+
+
+def _may_run_tests(step: Step) -> bool:
+    if is_test_step(step) or TEST in find_modes(step.argv, {}, step.folder):
+        return True
+    return any(has_test_word(read_shell_script(os.path.join(step.folder, word))) for word in step.argv[:2])
+
+
+def _may_use(step: Step, path: str, *, is_withheld: bool) -> bool:
+    """Whether a step's tests take a file's value. A mere guess at tests counts only if it costs the app its secret."""
+    if is_test_step(step) and not identify_runner(path):
+        return is_served_by(step, path)
+    return is_withheld and _may_run_tests(step)
+
+
+def _make_error(layout: DotenvLayout, name: str, path: str, test: Step) -> ConflictError:
+    def is_contested(variable: str) -> bool:
+        line = layout.find_line(variable)
+        rivals = [file.path for file in layout.find_other_files(variable, None)]
+        return bool(line and line.form == "comment") and path in (
+            *rivals,
+            *layout.nearby.find_default_setters(variable),
+        )
+
+    names = list(dict.fromkeys([name, *filter(is_contested, layout.table.variables)]))
+    options = " ".join(f"--except {variable}" for variable in names)
+    return ConflictError(
+        f"the command runs tests, which take {join_first(names)} from {format_path(path)}, "
+        "and other programs, which need the stored value; one environment cannot have both",
+        hint=f"start `{' '.join(test.words[:2])}` and the app with a `fw run` each; "
+        f"if only the tests use the value, run `fw run {options} -- COMMAND`",
+    )

@@ -1,0 +1,71 @@
+"""Find the loaders that a manifest still records, although the project has stopped using them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from itertools import chain, islice
+from typing import TYPE_CHECKING, Final
+
+from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
+
+from .files import CODE_SUFFIXES, MAX_SOURCE_FILES, join_paths, read_text
+
+if TYPE_CHECKING:
+    from factorywager.project.manifest.compiled import DotenvTable
+
+    from .nearby import NearbySurvey
+    from .readers import RepositorySurvey
+
+_DEPENDENCY_FILES: Final = ("package.json", "pyproject.toml", "requirements.txt", "Pipfile", "go.mod", "Cargo.toml")
+
+
+def list_removed_loaders(table: DotenvTable, survey: RepositorySurvey) -> list[str]:
+    """Return the names in a table's ``loaders`` with which nothing in the repository loads one of its files."""
+    paths = join_paths(table.directory, table.files)
+    in_use = {reader.loader for path in paths for reader in survey.find_readers(path)}
+    # A reader that is not understood may be the one that the manifest means.
+    if UNKNOWN in in_use or survey.is_partial:
+        return []
+    in_use |= {LOADERS[name].earlier_name for name in in_use if name in LOADERS}
+
+    comments = _read_manifest_comments(table.directory)
+    unseen = [name for name in table.loaders if name in LOADERS and name not in in_use and name not in comments]
+    # The library reads the lines as the loader did that it replaces.
+    return [] if not unseen or any(map(survey.is_loaded_by_library, paths)) else unseen
+
+
+def is_sign_nearby(nearby: NearbySurvey, top: str, signs: Sequence[str]) -> bool:
+    """Whether one of these words is where a loader usually shows. That spares most runs `list_removed_loaders`."""
+    return any(sign in text for text in _read_likely_texts(nearby, top) for sign in signs)
+
+
+def is_called_in_code(nearby: NearbySurvey, signs: Sequence[str]) -> bool:
+    """Whether the app's code, or the configuration of Jest or nodemon, may call what is usually a wrapper command."""
+    from .packages import read_package, read_scripts
+
+    directory = nearby.table.directory
+    settings = set(read_package(directory).scripts).difference(read_scripts(directory).values())
+    paths = [path for path in nearby.sources if path.endswith((*CODE_SUFFIXES, "nodemon.json", ".mocharc.json"))]
+    return any(sign in text for text in chain(settings, map(read_text, paths)) for sign in signs)
+
+
+def _read_likely_texts(nearby: NearbySurvey, top: str) -> Iterator[str]:
+    directory = nearby.table.directory
+    yield from map(read_text, join_paths(directory, _DEPENDENCY_FILES))
+    yield _read_manifest_comments(directory)
+
+    from .scripts.workspaces import list_packages
+
+    # A workspace's library may load the file for its apps.
+    for folder in (top, *list_packages(top)):
+        yield from map(read_text, join_paths(folder, _DEPENDENCY_FILES))
+    yield from map(read_text, islice(nearby.sources, MAX_SOURCE_FILES))
+
+
+def _read_manifest_comments(directory: str) -> str:
+    """Return the comments of a folder's manifest, in which a user names a loader that no search finds."""
+    text = read_text(os.path.join(directory, "factorywager.toml")) or read_text(
+        os.path.join(directory, "pyproject.toml")
+    )
+    return "\n".join(line.partition("#")[2] for line in text.splitlines())

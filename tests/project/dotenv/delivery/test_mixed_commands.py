@@ -1,0 +1,95 @@
+"""Tests and an app that one command starts each get their own value, or the command stops."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from factorywager.errors import ConflictError
+
+from ..checkout import COMMENT, DJANGO, PYTHON, REFERENCE, TEST_DEFAULT, TEST_FILE, Checkout
+
+_GO = {"main_test.go": 'godotenv.Load(".env.test")', **TEST_FILE}
+_MAKEFILE = (
+    "test:\n\tgo test ./...\nbuild: test\n\tgo build\nrun: build\n\t$(OUT)/app\n"
+    "serve:\n\tgo run .\ncheck: test\n\tgo vet"
+)
+
+
+def _add_django(shop, files):
+    shop.add({**COMMENT, **TEST_DEFAULT, **files}, DJANGO)
+
+
+@pytest.mark.parametrize("goals", ["run", "test serve"])
+def test_make_stops_if_it_starts_both(shop: Checkout, goals):
+    shop.add({**COMMENT, **_GO, "Makefile": _MAKEFILE}, "godotenv")
+    with pytest.raises(ConflictError, match=r"take KEY from \.env\.test") as raised:
+        shop.deliver(f"make {goals}")
+    assert "`go test`" in raised.value.hint
+    assert "KEY" not in shop.deliver(f"make {goals}", excluded=["KEY"]).variables
+
+
+@pytest.mark.parametrize(("goal", "expected"), [("test", None), ("check", None), ("serve", "dev")])
+def test_make_goes_on_if_it_starts_one_of_them(shop: Checkout, goal, expected):
+    shop.add({**COMMENT, **_GO, "Makefile": _MAKEFILE}, "godotenv")
+    assert shop.deliver(f"make {goal}").variables.get("KEY") == expected
+
+
+def test_a_reference_serves_both(shop: Checkout):
+    shop.add({**REFERENCE, **TEST_DEFAULT, "Makefile": "run:\n\tpytest\n\tpython app.py"}, PYTHON)
+    assert shop.deliver("make run").variables == {".env:KEY": "dev"}
+
+
+def test_a_file_under_hides_is_no_reason_to_stop(shop: Checkout):
+    shop.add({**COMMENT, **_GO, "Makefile": _MAKEFILE}, "godotenv", toml='hides = [".env.test"]')
+    assert shop.deliver("make run").variables["KEY"] == "dev"
+
+
+@pytest.mark.parametrize("runner", ["pytest tests", "./check.sh"])
+def test_a_recipe_stops_if_the_server_follows_tests(shop: Checkout, runner):
+    _add_django(
+        shop, {"check.sh": "pytest", "justfile": f"serve: config-test\n  uvicorn app\nconfig-test:\n  {runner}"}
+    )
+    with pytest.raises(ConflictError):
+        shop.deliver("just serve")
+
+
+def test_a_recipe_that_is_only_named_like_a_test_costs_the_server_nothing(shop: Checkout):
+    _add_django(shop, {"justfile": "serve: config-test\n  uvicorn app\nconfig-test:\n  nginx -t"})
+    assert shop.deliver("just serve").variables["KEY"] == "dev"
+
+
+@pytest.mark.parametrize(
+    ("name", "script", "stops"),
+    [
+        ("start", "pytest && python app.py", True),
+        ("ci", "python migrate.py && pytest", False),
+        ("ci", "pytest && codecov", False),
+        ("test", "pytest && python report.py", False),
+    ],
+)
+def test_a_script_stops_only_if_the_app_follows_the_tests(shop: Checkout, name, script, stops):
+    _add_django(shop, {"package.json": json.dumps({"scripts": {name: script}})})
+    if stops:
+        with pytest.raises(ConflictError):
+            shop.deliver(f"npm run {name}")
+    else:
+        assert "KEY" not in shop.deliver(f"npm run {name}").variables
+
+
+_LOOP = "const values = {KEY: 'x'}\nfor (const key in values) if (!(key in process.env)) process.env[key] = values[key]"
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "setup", "is_default"),
+    [
+        (COMMENT, "", _LOOP, True),
+        (REFERENCE, "dotenv", "defaults(process.env, Object.fromEntries([['KEY', 'x']]))", True),
+        (REFERENCE, "dotenv", "connect(process.env.KEY)", False),
+        (COMMENT, "", "const { KEY } = process.env", False),
+    ],
+)
+def test_a_name_in_the_setup_of_tests_counts_as_a_default(shop: Checkout, files, loader, setup, is_default):
+    shop.add({**files, "vitest.setup.js": setup}, loader)
+    assert ("KEY" not in shop.deliver("vitest").variables) is is_default
