@@ -286,7 +286,7 @@ class TooLongError(StoreError):
 
 
 class StorageFullError(StoreError):
-    """The disk is full; nothing was changed."""
+    """The disk is full."""
 
     code = "ERR_SECRETS_STORAGE_FULL"
     exit_status = 16
