@@ -32,7 +32,7 @@ def test_run_can_take_the_place_of_a_wrapper(command: CommandLine, wrapper):
     import_files(command, _FILES | _write_script(f"{wrapper} node app.js"))
     variables = run_env(command)
     assert (variables["API_TOKEN"], variables["GREETING"]) == (SECRET, "a b")
-    assert "API_TOKEN" not in run_env(command, env={"NODE_ENV": "test"})
+    assert run_env(command, env={"NODE_ENV": "test"})["API_TOKEN"] == "only-for-tests"
     assert _start_script(command) == "unset"
 
     write(command, _WITHOUT)
@@ -146,6 +146,13 @@ def test_check_fails_until_an_import_records_a_file_that_an_app_has_come_to_load
     command.fw("import")
     command.fw("check")
     assert SECRET in run_env(command).values()
+
+
+def test_a_deployment_stops_without_its_own_value_for_a_borrowed_secret(command: CommandLine):
+    _enter_app(command, _BY_APP)
+    import_files(command, {".env.production": "API_TOKEN=live-8Hq2Zx9Lm4\n"}, ".env.production")
+    for line in ("run --profile production -- true", "check --profile production"):
+        assert "DB_PASSWORD" in command.fw(line, status=3).err
 
 
 def test_a_manifest_cannot_borrow_from_another_repository(command: CommandLine):

@@ -26,7 +26,7 @@ def test_make_stops_if_it_starts_both(shop: Checkout, goals):
     shop.add({**COMMENT, **_GO, "Makefile": _MAKEFILE}, "godotenv")
     with pytest.raises(ConflictError, match=r"take KEY from \.env\.test") as raised:
         shop.deliver(f"make {goals}")
-    assert "`go test`" in raised.value.hint
+    assert "`go test ./...`" in raised.value.hint
     assert "KEY" not in shop.deliver(f"make {goals}", excluded=["KEY"]).variables
 
 
@@ -34,6 +34,32 @@ def test_make_stops_if_it_starts_both(shop: Checkout, goals):
 def test_make_goes_on_if_it_starts_one_of_them(shop: Checkout, goal, expected):
     shop.add({**COMMENT, **_GO, "Makefile": _MAKEFILE}, "godotenv")
     assert shop.deliver(f"make {goal}").variables.get("KEY") == expected
+
+
+@pytest.mark.parametrize(
+    ("tests", "stops"),
+    [
+        ("$(PY) manage.py test", True),
+        ("$(PYTEST)", True),
+        ("pytest 2>/dev/null | head", True),
+        ("KEY=own pytest", False),
+    ],
+)
+@pytest.mark.parametrize("goals", ["all", "test run"])
+def test_make_stops_however_it_spells_the_tests_unless_they_set_the_variable(shop: Checkout, tests, stops, goals):
+    _add_django(shop, {"Makefile": f"all: test run\nrun:\n\t$(PY) manage.py runserver\ntest:\n\t{tests}"})
+    if stops:
+        with pytest.raises(ConflictError):
+            shop.deliver(f"make {goals}")
+    else:
+        assert shop.deliver(f"make {goals}").variables["KEY"] == "dev"
+
+
+@pytest.mark.parametrize("command", ["NODE_ENV=test node app.js", "npm_lifecycle_event=test node app.js", "jest"])
+def test_without_a_loader_tests_get_the_values_of_their_file(shop: Checkout, command):
+    shop.add({".env": "KEY=dev # reference\nPORT=1\nHOST=h", ".env.test": "KEY=test\nPORT=2"})
+    assert shop.deliver(command).variables.items() >= {("KEY", "test"), ("PORT", "2"), ("HOST", "h")}
+    assert shop.deliver("node app.js").variables.items() >= {("KEY", "dev"), ("PORT", "1")}
 
 
 def test_a_reference_serves_both(shop: Checkout):

@@ -104,7 +104,7 @@ class MemberDelivery:
         """Deliver the secrets of other packages' files that an app loads, such as ``../../packages/db/.env``."""
         for owner, files in open_owners(self._resolver, layout):
             with closing(owner):
-                if self._request.is_hook and not owner.is_allowed():
+                if self._request.is_hook and not self._request.is_dry_run and not owner.is_allowed():
                     continue
                 values = yield from self._read_member(owner, {name for file in files for name in file.lines})
                 needed = yield from self._deliver_member(owner, values, files)
@@ -132,7 +132,8 @@ class MemberDelivery:
 
     def _choose_on_missing(self, member: Resolver, *, is_needed: bool = False) -> OnMissing:
         """A developer may work on one app and lack the others' secrets, but no app is deployed without its own."""
-        if self._request.is_hook or not member.manifest.has_selected_profile:
+        is_shell = self._request.is_hook and not (is_needed and self._request.is_dry_run)
+        if is_shell or not member.manifest.has_selected_profile:
             return "warn"
         from factorywager.project.profile_inheritance import is_deploying
 

@@ -63,6 +63,8 @@ def settle_test_values(
     steps = [step for step in _list_steps(router.argv, runners) if not is_tooling(step.words)]
     is_withheld = bool(task_paths) or not set(test_paths).isdisjoint(winners)
 
+    # A step that sets the variable itself gets that value either way.
+    steps = [step for step in steps if not any(word.startswith(f"{name}=") for word in step.launchers)]
     if not any(map(_may_run_tests, steps)):
         # Only the name of a task, such as `config-test`, has suggested tests.
         return [path for path in winners if path not in test_paths] if any(map(runs_app, steps)) else winners
@@ -111,7 +113,7 @@ def _list_steps(argv: Sequence[str], runners: RunnerFiles) -> list[Step]:
 
 
 def _may_run_tests(step: Step) -> bool:
-    if is_test_step(step) or TEST in find_modes(step.argv, {}, step.folder):
+    if is_test_step(step) or _is_hidden_test(step) or TEST in find_modes(step.argv, {}, step.folder):
         return True
     return any(has_test_word(read_shell_script(os.path.join(step.folder, word))) for word in step.argv[:2])
 
@@ -120,7 +122,12 @@ def _may_use(step: Step, path: str, *, is_withheld: bool) -> bool:
     """Whether a step's tests take a file's value. A mere guess at tests counts only if it costs the app its secret."""
     if is_test_step(step) and not identify_runner(path):
         return is_served_by(step, path)
-    return is_withheld and _may_run_tests(step)
+    return _is_hidden_test(step) or (is_withheld and _may_run_tests(step))
+
+
+def _is_hidden_test(step: Step) -> bool:
+    """Whether a step is one such as ``$(GO) test`` or ``$(PYTEST)``, whose program only make knows."""
+    return "$" in step.words[0] and has_test_word(" ".join(step.words[:3]).lower())
 
 
 def _make_error(layout: DotenvLayout, name: str, path: str, test: Step) -> ConflictError:
@@ -137,6 +144,6 @@ def _make_error(layout: DotenvLayout, name: str, path: str, test: Step) -> Confl
     return ConflictError(
         f"the command runs tests, which take {join_first(names)} from {format_path(path)}, "
         "and other programs, which need the stored value; one environment cannot have both",
-        hint=f"start `{' '.join(test.words[:2])}` and the app with a `fw run` each; "
+        hint=f"give `{test.command}` and the app a `fw run --` each, on the command line or inside the script; "
         f"if only the tests use the value, run `fw run {options} -- COMMAND`",
     )

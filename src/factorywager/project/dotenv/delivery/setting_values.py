@@ -5,7 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from factorywager.project.dotenv.settings import expand_settings, is_left_to_compose, is_left_to_loader, is_restricted
+from factorywager.project.dotenv.settings import (
+    expand_settings,
+    find_settings,
+    is_left_to_compose,
+    is_left_to_loader,
+    is_restricted,
+)
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
@@ -35,3 +41,17 @@ def choose_settings(
         ):
             chosen[name] = layout
     return expand_settings(chosen, caller_variables, secrets)
+
+
+def read_test_values(request: DeliveryRequest, layout: DotenvLayout, given: Mapping[str, str]) -> dict[str, str]:
+    """Return the lines of ``.env.test``, for tests in a folder where `fw run` has taken the place of the loader.
+
+    Args:
+        given: the variables that the program gets already.
+    """
+    for_tests = layout.select_profiles(["test", "testing"])
+    caller_variables = request.environment if request.callers_first else request.kept
+    names = {name for file in for_tests.selected for name in file.lines}.difference(given, caller_variables)
+    settings = {name: owner for name, owner in find_settings([for_tests], ()).items() if name in names}
+    allowed = {name: settings[name] for name in settings if request.may_deliver(name) and not is_restricted(name)}
+    return expand_settings(allowed, caller_variables, given)

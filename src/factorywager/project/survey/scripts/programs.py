@@ -120,7 +120,7 @@ def runs_app(step: Step) -> bool:
     program, *arguments = step.words
     if program in ("go", "cargo", "dotnet"):
         return arguments[:1] == ["run"]
-    is_file = "/" in step.argv[-len(step.words)] and "node_modules" not in step.line
+    is_file = "$" in program or ("/" in step.argv[-len(step.words)] and "node_modules" not in step.line)
     return is_file or program in _INTERPRETERS or find_runtime(program) is not None
 
 
@@ -137,7 +137,8 @@ def is_served_by(step: Step, path: str) -> bool:
         return False
     folder = os.path.dirname(path)
     # The program may be a path too, as in `python manage.py test`.
-    places = [place for place in step.list_paths() if not place.endswith(("manage.py", "artisan"))] or [step.folder]
+    others = ("manage.py", "artisan", os.devnull)
+    places = [place for place in step.list_paths() if not place.endswith(others)] or [step.folder]
     return all(is_within(place, folder) or is_within(folder, place) for place in places)
 
 
