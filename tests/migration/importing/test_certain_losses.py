@@ -56,11 +56,29 @@ def test_a_raw_file_that_only_compose_reads_moves_once_the_service_lists_the_sec
         {"compose.prod.yaml": _MOUNTED},
         {"compose.yaml": _MOUNTED + "    profiles: [full]\n"},
         {"README.md": "docker run --env-file .env app"},
+        {"Makefile": "db:\n\tdocker run -d --env-file .env postgres:16"},
+        {"Makefile": "db:\n\tsudo docker compose up -d", "compose.yaml": "services: {db: {image: postgres}}"},
+        {"compose.yaml": "services: {docs: {image: mkdocs, volumes: ['.:/docs']}}"},
     ],
 )
 def test_a_start_that_may_never_use_this_file_keeps_nothing(shop: ImportProject, files):
     shop.import_files(_APP | files)
     assert SECRET not in read(shop, ".env")
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"Makefile": "db:\n\tdocker run -d --env-file .env postgres:16"},
+        {
+            "Makefile": "db:\n\tsudo docker compose up -d",
+            "compose.yaml": "services: {db: {image: postgres, environment: [POSTGRES_PASSWORD]}}",
+        },
+    ],
+)
+def test_a_database_keeps_its_own_password_in_the_file(shop: ImportProject, files):
+    write(shop, _APP | files | {".env": f"POSTGRES_PASSWORD={OTHER}\n"})
+    assert "POSTGRES_PASSWORD stays in .env" in shop.fw("import", status=20).unwrapped
 
 
 @pytest.mark.parametrize(("code", "stays"), [("", False), ("env['POSTGRES_' + key]", True)])

@@ -44,6 +44,18 @@ def test_a_wrapper_that_code_calls_still_chooses_between_the_files(command: Comm
     assert "API_TOKEN" not in run_env(command)
 
 
+@pytest.mark.parametrize("code", ['execSync("npm start")', "await $`cd . && pnpm start`"])
+def test_a_program_that_starts_a_script_leaves_the_choice_to_that_script_s_wrapper(command: CommandLine, code):
+    import_files(command, _FILES | _write_script("dotenv -e .env -- node app.js") | {"release.js": code})
+    assert "API_TOKEN" not in run_env(command)
+
+
+def test_a_framework_without_a_loader_does_not_keep_a_removed_one(command: CommandLine):
+    import_files(command, _FILES | _DOTENV)
+    write(command, _WITHOUT | {"package.json": '{"dependencies": {"fastify": "5"}}'})
+    assert run_env(command)["API_TOKEN"] == SECRET
+
+
 def test_a_removed_library_leaves_the_secret_to_run_and_the_manifest_at_the_next_import(command: CommandLine):
     import_files(command, _FILES | _DOTENV)
     assert "API_TOKEN" not in run_env(command)
@@ -153,6 +165,29 @@ def test_a_deployment_stops_without_its_own_value_for_a_borrowed_secret(command:
     import_files(command, {".env.production": "API_TOKEN=live-8Hq2Zx9Lm4\n"}, ".env.production")
     for line in ("run --profile production -- true", "check --profile production"):
         assert "DB_PASSWORD" in command.fw(line, status=3).err
+
+
+def test_a_deployment_needs_no_borrowed_secret_that_the_app_has_itself(command: CommandLine):
+    _enter_app(command, _BY_APP)
+    files = {".env.production": "API_TOKEN=live-8Hq2Zx9Lm4\nDB_PASSWORD=live-Kp7Qw3Zt5V\n"}
+    import_files(command, files, ".env.production")
+    variables = run_env(command, "--profile", "production")
+    assert "live-Kp7Qw3Zt5V" in variables.values()
+    assert SECRET not in variables.values()
+
+
+def test_a_borrowed_secret_does_not_replace_the_value_of_the_app_s_tests(command: CommandLine):
+    scripts = {"dev": "dotenvx run -f .env -f ../../packages/db/.env -- node app.js"}
+    files = {
+        "apps/web/package.json": json.dumps({"scripts": scripts | {"test": "dotenvx run -f .env.test -- jest"}}),
+        "apps/web/app.js": "",
+        "apps/web/.env.test": "DB_PASSWORD=for-tests\n",
+        "packages/db/.env": f"DB_PASSWORD='$x{SECRET}'\n",
+        "packages/db/package.json": json.dumps({"name": "db", "dependencies": {"dotenv": "18"}}),
+    }
+    _enter_app(command, files)
+    assert SECRET in run_env(command)["DB_PASSWORD"]
+    assert SECRET not in run_env(command, env={"NODE_ENV": "test"}).get("DB_PASSWORD", "")
 
 
 def test_a_manifest_cannot_borrow_from_another_repository(command: CommandLine):

@@ -36,7 +36,7 @@ def check_turborepo(session: Session) -> ConflictError | None:
 def check_borrowed_files(session: Session, survey: Callable[[str], RepositorySurvey]) -> Iterator[ConflictError]:
     """The error for each app that loads another package's imported file, which its manifest does not record."""
     for layout in _list_layouts(session):
-        paths = survey(layout.search_root).list_borrowed_files(layout.table.directory)
+        paths = survey(layout.search_root).find_foreign_files(layout.table.directory)
         for file in filter(None, map(layout.read_file, paths)):
             if not layout.is_listed(file) and any(line.refers_to_store for line in file.lines.values()):
                 folder = format_path(layout.table.directory)

@@ -57,7 +57,7 @@ def find_losses(context: ImportContext, plan: FolderPlan, survey: RepositorySurv
 
         findings = [
             *_check_vault(context, file, names),
-            *((caveat.variables or names, caveat.loss) for caveat in survey.find_caveats(file.path) if caveat.loss),
+            *_check_caveats(file, names, survey),
             *(_check_starts(plan, layout, file, survey) if context.spares_starts else ()),
             *_check_scripts(layout, file, survey),
             *_check_unread_local(file, moves, survey),
@@ -99,6 +99,15 @@ def list_replaced(layout: DotenvLayout, file: DotenvFile, script: str) -> list[s
 def _check_vault(context: ImportContext, file: DotenvFile, names: Sequence[str]) -> _Losses:
     if outlives_vault(file.real_path) and context.operations.name == "vault":
         yield names, _TEMPORARY_VAULT
+
+
+def _check_caveats(file: DotenvFile, names: Sequence[str], survey: RepositorySurvey) -> _Losses:
+    for caveat in survey.find_caveats(file.path):
+        if caveat.is_for_compose and not survey.find_env_file_users(file.path):
+            words = set(re.findall(r"\w+", "\n".join(survey.read_compose_files(file.path).values())))
+            yield words.intersection(names), caveat.loss
+        elif caveat.loss:
+            yield caveat.variables or names, caveat.loss
 
 
 def _check_starts(plan: FolderPlan, layout: DotenvLayout, file: DotenvFile, survey: RepositorySurvey) -> _Losses:

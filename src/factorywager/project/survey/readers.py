@@ -41,7 +41,7 @@ from factorywager.project.survey.starts.search import find_broken_starts
 
 _EXTERNAL_LOADERS: Final = frozenset(name for name, loader in LOADERS.items() if loader.is_external)
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
-_IMAGE_PREFIXES: Final = ("POSTGRES_", "MYSQL_", "MARIADB_", "MONGO_INITDB_", "RABBITMQ_DEFAULT_", "MINIO_ROOT_")
+IMAGE_PREFIXES: Final = ("POSTGRES_", "MYSQL_", "MARIADB_", "MONGO_INITDB_", "RABBITMQ_DEFAULT_", "MINIO_ROOT_")
 _TOX_FILES: Final = {
     "tox.toml": "",
     "tox.ini": r"(?m)^\[(?:tox|testenv)\b",
@@ -100,7 +100,7 @@ class RepositorySurvey(Survey):
         paths = filter(is_optional_file, self.files)
         return [path for path in paths if self.find_readers(path) or self.find_mentions(path)]
 
-    def list_borrowed_files(self, folder: str) -> list[str]:
+    def find_foreign_files(self, folder: str) -> list[str]:
         """The dotenv files of other packages that a folder's app loads, itself or through a workspace's library."""
         if folder == self.top:
             return []
@@ -188,7 +188,7 @@ class RepositorySurvey(Survey):
 
     def is_only_for_server_image(self, path: str, name: str) -> bool:
         """Whether a variable such as POSTGRES_PASSWORD configures a stock image, and nothing of the app's reads it."""
-        prefix = next((prefix for prefix in _IMAGE_PREFIXES if name.startswith(prefix)), None)
+        prefix = next((prefix for prefix in IMAGE_PREFIXES if name.startswith(prefix)), None)
         if prefix is None or self.is_partial or re.search(rf"\$\{{?{name}\b", self.read_text(path)):
             return False
         # The app may build the name from its prefix, in any case. Its configuration may have the name too.

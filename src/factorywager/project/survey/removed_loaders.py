@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
-from itertools import chain, islice
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
 
-from .files import CODE_SUFFIXES, MAX_SOURCE_FILES, join_paths, read_text
+from .files import CODE_SUFFIXES, MAX_SOURCE_FILES, PACKAGE_MANAGERS, join_paths, read_text
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from .nearby import NearbySurvey
     from .readers import RepositorySurvey
 
+_SCRIPT_RUNNERS: Final = (*PACKAGE_MANAGERS, "node --run", "make ", "just ")
 _DEPENDENCY_FILES: Final = ("package.json", "pyproject.toml", "requirements.txt", "Pipfile", "go.mod", "Cargo.toml")
 
 
@@ -41,13 +42,18 @@ def is_sign_nearby(nearby: NearbySurvey, top: str, signs: Sequence[str]) -> bool
 
 
 def is_called_in_code(nearby: NearbySurvey, signs: Sequence[str]) -> bool:
-    """Whether the app's code, or the configuration of Jest or nodemon, may call what is usually a wrapper command."""
+    """Whether the app's code, or the configuration of Jest or nodemon, may call what is usually a wrapper command.
+
+    Code that starts a package's scripts, as ``execSync("npm test")`` does, may reach it through one of them.
+    """
     from .packages import read_package, read_scripts
 
     directory = nearby.table.directory
     settings = set(read_package(directory).scripts).difference(read_scripts(directory).values())
     paths = [path for path in nearby.sources if path.endswith((*CODE_SUFFIXES, "nodemon.json", ".mocharc.json"))]
-    return any(sign in text for text in chain(settings, map(read_text, paths)) for sign in signs)
+    calls = [before + program for before in ('("', "('", "(`", "$`", "&& ") for program in _SCRIPT_RUNNERS]
+    is_in_settings = any(sign in text for text in settings for sign in signs)
+    return is_in_settings or any(sign in text for text in map(read_text, paths) for sign in (*signs, *calls))
 
 
 def _read_likely_texts(nearby: NearbySurvey, top: str) -> Iterator[str]:

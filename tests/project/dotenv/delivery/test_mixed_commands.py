@@ -55,6 +55,23 @@ def test_make_stops_however_it_spells_the_tests_unless_they_set_the_variable(sho
         assert shop.deliver(f"make {goals}").variables["KEY"] == "dev"
 
 
+@pytest.mark.parametrize(
+    ("step", "script", "stops"),
+    [
+        ("./other.sh", "ruff check", False),
+        ("./other.sh", "python manage.py runserver", True),
+        ("python -m json.tool a.json", "", False),
+    ],
+)
+def test_make_stops_only_for_a_step_that_runs_the_project_s_code(shop: Checkout, step, script, stops):
+    _add_django(shop, {"Makefile": f"other:\n\t{step}\ntest:\n\tpytest", "other.sh": script})
+    if stops:
+        with pytest.raises(ConflictError):
+            shop.deliver("make other test")
+    else:
+        assert "KEY" not in shop.deliver("make other test").variables
+
+
 @pytest.mark.parametrize("command", ["NODE_ENV=test node app.js", "npm_lifecycle_event=test node app.js", "jest"])
 def test_without_a_loader_tests_get_the_values_of_their_file(shop: Checkout, command):
     shop.add({".env": "KEY=dev # reference\nPORT=1\nHOST=h", ".env.test": "KEY=test\nPORT=2"})

@@ -18,6 +18,7 @@ from .absent_loaders import drop_absent_loaders
 from .borrowed_files import open_owners
 from .folders import FolderDelivery, is_reference_enough
 from .member_variables import MemberVariables
+from .routing import describe_withheld
 from .setting_values import choose_settings
 from .unimported_apps import find_unimported_owners
 
@@ -106,14 +107,22 @@ class MemberDelivery:
             with closing(owner):
                 if self._request.is_hook and not self._request.is_dry_run and not owner.is_allowed():
                     continue
-                values = yield from self._read_member(owner, {name for file in files for name in file.lines})
+                # The app's own line or declaration decides on a variable that it has too.
+                names = {name for file in files for name in file.lines if not self._is_apps_own(layout, name)}
+                values = yield from self._read_member(owner, names)
                 needed = yield from self._deliver_member(owner, values, files)
                 needed |= self._choose_profile_settings(owner, owner.dotenv.layouts[-1], values)
-            # The app's own line or declaration decides on a variable that it has too.
-            for name in needed.keys() - plain.keys() - self._resolver.manifest.declarations.keys():
-                if layout.find_line(name) is None and name not in self._request.environment:
-                    plain[name] = needed[name]
-                    self.services[name] = owner.manifest.service
+            for name in needed.keys() - plain.keys() - self._request.environment.keys():
+                if self._is_apps_own(layout, name):
+                    continue
+                if path := self._folders.router.find_test_value(layout, name, needed[name]):
+                    self._request.warn(describe_withheld(name, path))
+                    continue
+                plain[name] = needed[name]
+                self.services[name] = owner.manifest.service
+
+    def _is_apps_own(self, layout: DotenvLayout, name: str) -> bool:
+        return name in self._resolver.manifest.declarations or layout.find_line(name) is not None
 
     def _preload_apps(self, arrivals: Arrivals, plain: Mapping[str, str]) -> None:
         """Set the variables from which Node's preload takes each app's values."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Sequence
 from itertools import dropwhile
 from typing import TYPE_CHECKING, Final
@@ -74,7 +75,7 @@ def settle_test_values(
         # What comes before the tests prepares them.
         is_in_order = os.path.basename(router.argv[0]) != "make"
         later = dropwhile(lambda step: is_in_order and not _may_run_tests(step), steps)
-        others = [step for step in later if step in others and runs_app(step)]
+        others = [step for step in later if step in others and _may_need(step, name)]
     for path in (*test_paths, *task_paths) if others else ():
         if tests := [step for step in steps if _may_use(step, path, is_withheld=is_withheld)]:
             raise _make_error(layout, name, path, tests[0])
@@ -112,6 +113,17 @@ def _list_steps(argv: Sequence[str], runners: RunnerFiles) -> list[Step]:
     return runners.list_steps_in_order()
 
 
+def _may_need(step: Step, name: str) -> bool:
+    """Whether a step runs the project's own code, unlike a script of linters or ``python -m json.tool``."""
+    if not runs_app(step):
+        return False
+    scripts = (read_shell_script(os.path.join(step.folder, word)) for word in step.argv[:2])
+    if script := next(filter(None, scripts), ""):
+        return name in script or any(map(runs_app, split_line(script, step.folder)))
+    is_library_module = step.words[1:2] == ["-m"] and "".join(step.words[2:3]).split(".")[0] in sys.stdlib_module_names
+    return not is_library_module
+
+
 def _may_run_tests(step: Step) -> bool:
     if is_test_step(step) or _is_hidden_test(step) or TEST in find_modes(step.argv, {}, step.folder):
         return True
@@ -144,6 +156,6 @@ def _make_error(layout: DotenvLayout, name: str, path: str, test: Step) -> Confl
     return ConflictError(
         f"the command runs tests, which take {join_first(names)} from {format_path(path)}, "
         "and other programs, which need the stored value; one environment cannot have both",
-        hint=f"give `{test.command}` and the app a `fw run --` each, on the command line or inside the script; "
+        hint=f"give `{test.line}` and the app a `fw run --` each, on the command line or inside the script; "
         f"if only the tests use the value, run `fw run {options} -- COMMAND`",
     )

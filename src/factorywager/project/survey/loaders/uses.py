@@ -18,6 +18,7 @@ class Caveat(NamedTuple):
         reference_pattern: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
         loss: if the use would lose or leak every moved secret, why each stays; formatted like ``text``.
         variables: those that it concerns; empty for all.
+        is_for_compose: whether the loss is only that of the variables which Compose takes from the file.
     """
 
     text: str
@@ -25,6 +26,7 @@ class Caveat(NamedTuple):
     reference_pattern: str = ""
     loss: str = ""
     variables: frozenset[str] = frozenset()
+    is_for_compose: bool = False
 
 
 class LoaderUse(NamedTuple):

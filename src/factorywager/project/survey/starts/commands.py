@@ -21,6 +21,7 @@ from factorywager.project.survey.loaders.commands import (
 )
 from factorywager.project.survey.packages import JSON_MANIFESTS, read_package
 
+from .compose import SERVER_IMAGE
 from .record import BrokenStart, list_files_below, list_project_files, may_start_app
 
 DOCKER_ADVICE: Final = "pass each one as in `{run} --only {name} -- docker run -e {name} …`"
@@ -129,7 +130,8 @@ def _find_docker_starts(survey: Survey, path: str, command: str, folders: list[s
         return
     passed = re.findall(r"""\s(?:-e ?|--env[ =])["']?(\w+)""", command)
     if files := locate_dotenv_files(survey, folders, ENV_FILE_OPTION.findall(command)):
-        yield BrokenStart(_ENV_FILE, path, files, passed)
+        is_server_image = any(map(SERVER_IMAGE.fullmatch, command.split()[-1:]))
+        yield BrokenStart(_ENV_FILE, path, files, passed, is_server_image=is_server_image)
         return
     # A container that mounts the whole folder and publishes no port is usually a tool, such as a linter.
     is_server = re.search(r"\s(?:-p|--publish|--net(?:work)?[ =]host)\b", command) is not None

@@ -20,7 +20,7 @@ from factorywager.project.survey.files import Survey, join_paths
 from .record import BrokenStart, list_files_below
 
 # These mount the project for its static files or data, and do not run the app.
-_SERVER_IMAGE: Final = re.compile(r"(?:.*/)?(?:nginx|caddy|httpd|traefik|postgres|mysql|mariadb|mongo|redis)(?::.*)?")
+SERVER_IMAGE: Final = re.compile(r"(?:.*/)?(?:nginx|caddy|httpd|traefik|postgres|mysql|mariadb|mongo|redis)(?::.*)?")
 # For a teammate whose .env is elsewhere or lacks the secret, ${NAME} would be empty, and ${NAME:?} would stop Compose.
 _CONTAINER: Final = (
     "the container has its own copy of {file}, and will not get {all_names} from it; list each one, without a value, "
@@ -53,6 +53,9 @@ def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> I
     for service in services:
         layers = _list_layers(service, services)
         passed = {name for layer in layers for name in layer.list_variables()}
+        is_server_image = any(
+            SERVER_IMAGE.fullmatch(expand_defaults(layer.definition.get("image"))) for layer in layers
+        )
         raw_files = service.list_raw_env_files()
         if raw_files:
             yield BrokenStart(
@@ -65,8 +68,9 @@ def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> I
                 service=service.name,
                 is_certain=True,
                 is_built=True,
+                is_server_image=is_server_image,
             )
-        if any(_SERVER_IMAGE.fullmatch(expand_defaults(layer.definition.get("image"))) for layer in layers):
+        if is_server_image:
             continue
         env_files = [path for layer in layers for path in layer.list_env_files()]
         if env_files and not any(map(os.path.isfile, env_files)):  # it is for another machine
@@ -91,9 +95,16 @@ def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> I
                 service=service.name,
                 way="dev container" if is_for_dev_container(service.path) else "",
                 is_default=is_default,
-                is_certain=is_default and not is_for_dev_container(service.path),
+                is_certain=is_default and not is_for_dev_container(service.path) and any(map(_runs_project, layers)),
                 is_built=any("build" in layer.definition for layer in layers),
             )
+
+
+def _runs_project(service: ComposeService) -> bool:
+    """Whether a service has a program of the project's choice, or serves its pages. A tool's image runs its own."""
+    if any(key in service.definition for key in ("build", "command", "entrypoint", "working_dir", "env_file")):
+        return True
+    return any(target.startswith(("/var/www", "/app")) for target in service.map_bind_mounts())
 
 
 def list_advised_dockerfiles(survey: Survey, services: Sequence[ComposeService]) -> set[str]:

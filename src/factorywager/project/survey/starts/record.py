@@ -28,6 +28,7 @@ class BrokenStart(NamedTuple):
         service: its name in a Compose file.
         is_default: whether a plain `docker compose up` starts that service.
         is_certain: whether it uses this checkout's files as they are, so that a secret which it misses is lost.
+        is_server_image: whether it runs a stock image, such as ``postgres``, and none of the project's code.
         is_built: whether the project builds that service's image.
         way: what the list of side notes calls it, such as ``editor``.  Without one, it is always a warning.
     """
@@ -46,6 +47,7 @@ class BrokenStart(NamedTuple):
     is_default: bool = False
     is_certain: bool = False
     is_built: bool = False
+    is_server_image: bool = False
 
 
 def may_start_app(name: str) -> bool:

@@ -19,6 +19,7 @@ from .record import BrokenStart, may_start_app
 from .servers import find_installed_starts, find_php_starts, find_server_starts
 
 _COPIED: Final = "the image has its own copy of {file}, and will not get {names} from it; " + DOCKER_ADVICE
+_REMOVE_COPY: Final = ", and give the container the settings with `--env-file` in place of that `COPY`"
 
 
 def find_broken_starts(survey: Survey, uses: Iterable[LoaderUse]) -> list[BrokenStart]:
@@ -62,5 +63,5 @@ def _find_image_starts(
             start = BrokenStart(_COPIED + BUILD_ADVICE, path, files, needs_loader=True, has_own_copy=True)
             # `COPY . .` may take the file by accident. One that is named is the container's configuration.
             named = [file for file in files if names_file(survey.read_text(path), os.path.basename(file))]
-            yield start._replace(paths=named, is_certain=True)
+            yield start._replace(text=_COPIED + _REMOVE_COPY + BUILD_ADVICE, paths=named, is_certain=True)
             yield start._replace(paths=[file for file in files if file not in named], way="Docker image")
