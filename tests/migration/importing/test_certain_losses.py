@@ -43,6 +43,19 @@ def test_the_secret_moves_only_once_the_start_can_get_it(shop: ImportProject, st
     assert SECRET not in read(shop, ".env")
 
 
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"compose.yaml": "services: {web: {image: 'php:apache', volumes: ['.:/var/www/html']}}"},
+        {"compose.yaml": "services: {web: {image: a, env_file: .env}}", "Makefile": "up:\n\tsudo docker compose up"},
+    ],
+    ids=["mounted pages", "sudo with env_file"],
+)
+def test_a_secret_stays_for_a_service_that_takes_the_whole_file(shop: ImportProject, files):
+    write(shop, _APP | files)
+    assert "API_TOKEN stays in .env" in shop.fw("import --yes", status=20).unwrapped
+
+
 def test_a_raw_file_that_only_compose_reads_moves_once_the_service_lists_the_secret(shop: ImportProject):
     write(shop, {"app.env": _APP[".env"], "compose.yaml": _RAW.replace(".env", "app.env")})
     assert "under the service's `environment`" in shop.fw("import app.env", status=20).unwrapped

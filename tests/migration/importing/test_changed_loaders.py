@@ -50,6 +50,21 @@ def test_a_program_that_starts_a_script_leaves_the_choice_to_that_script_s_wrapp
     assert "API_TOKEN" not in run_env(command)
 
 
+@pytest.mark.posix("sh")
+def test_a_script_with_node_s_option_keeps_its_choice_between_the_files(command: CommandLine):
+    import_files(command, _FILES | _write_script("node --env-file=.env app.js"))
+    write(command, {"bin/npm": '#!/bin/sh\necho "${API_TOKEN-unset}"'})
+    (command.directory / "bin/npm").chmod(0o755)
+    path = f"{command.directory / 'bin'}:{command.env['PATH']}"
+    assert command.fw("run -- npm start", env={"PATH": path}).text.strip() == "unset"
+
+
+def test_a_wrapper_that_has_started_run_keeps_its_choice_between_the_files(command: CommandLine):
+    import_files(command, _FILES | _write_script("dotenv -e .env -- node app.js"))
+    script = "dotenv -e .env.test -- fw run -- node app.js"
+    assert "API_TOKEN" not in run_env(command, env={"npm_lifecycle_script": script})
+
+
 def test_a_framework_without_a_loader_does_not_keep_a_removed_one(command: CommandLine):
     import_files(command, _FILES | _DOTENV)
     write(command, _WITHOUT | {"package.json": '{"dependencies": {"fastify": "5"}}'})
@@ -167,6 +182,13 @@ def test_a_deployment_stops_without_its_own_value_for_a_borrowed_secret(command:
         assert "DB_PASSWORD" in command.fw(line, status=3).err
 
 
+def test_a_deployment_does_not_borrow_from_a_package_that_lacks_its_profile(command: CommandLine):
+    _enter_app(command, _BY_APP)
+    write(command, {"factorywager.toml": read(command, "factorywager.toml") + "\n[profiles.prod-eu]\n"})
+    command.fw("set API_TOKEN --profile prod-eu", stdin="live-8Hq2Zx9Lm4")
+    assert "prod-eu" in command.fw("run --profile prod-eu -- true", status=2).err
+
+
 def test_a_deployment_needs_no_borrowed_secret_that_the_app_has_itself(command: CommandLine):
     _enter_app(command, _BY_APP)
     files = {".env.production": "API_TOKEN=live-8Hq2Zx9Lm4\nDB_PASSWORD=live-Kp7Qw3Zt5V\n"}
@@ -188,6 +210,14 @@ def test_a_borrowed_secret_does_not_replace_the_value_of_the_app_s_tests(command
     _enter_app(command, files)
     assert SECRET in run_env(command)["DB_PASSWORD"]
     assert SECRET not in run_env(command, env={"NODE_ENV": "test"}).get("DB_PASSWORD", "")
+
+
+def test_a_manifest_cannot_borrow_from_a_repository_inside_its_own(command: CommandLine):
+    root = _enter_app(command, _BY_APP)
+    command.directory = root / "packages/db"
+    command.git("init -q")
+    command.directory = root / "apps/web"
+    assert SECRET not in run_env(command).values()
 
 
 def test_a_manifest_cannot_borrow_from_another_repository(command: CommandLine):

@@ -60,6 +60,7 @@ def test_make_stops_however_it_spells_the_tests_unless_they_set_the_variable(sho
     [
         ("./other.sh", "ruff check", False),
         ("./other.sh", "python manage.py runserver", True),
+        ("./other.sh", 'echo "$KEY"', True),
         ("python -m json.tool a.json", "", False),
     ],
 )
@@ -77,6 +78,11 @@ def test_without_a_loader_tests_get_the_values_of_their_file(shop: Checkout, com
     shop.add({".env": "KEY=dev # reference\nPORT=1\nHOST=h", ".env.test": "KEY=test\nPORT=2"})
     assert shop.deliver(command).variables.items() >= {("KEY", "test"), ("PORT", "2"), ("HOST", "h")}
     assert shop.deliver("node app.js").variables.items() >= {("KEY", "dev"), ("PORT", "1")}
+
+
+def test_the_file_of_the_tests_sets_no_excluded_or_dangerous_variable(shop: Checkout):
+    shop.add({**COMMENT, ".env.test": "KEY=test\nPORT=2\nLD_PRELOAD=./a.so"})
+    assert shop.deliver("jest", excluded=["KEY"]).variables == {"PORT": "2"}
 
 
 def test_a_reference_serves_both(shop: Checkout):

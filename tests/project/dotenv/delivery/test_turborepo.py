@@ -67,6 +67,13 @@ def test_each_set_of_values_gets_its_own_cache_while_the_entry_is_missing(shop: 
     shop.deliver("TURBO_TOKEN=x next dev").assert_messages()
 
 
+def test_no_task_is_replayed_from_a_configured_remote_cache_while_the_entry_is_missing(shop: Checkout) -> None:
+    _add_project(shop, env=())
+    config = {"tasks": {"build": {"inputs": [".env*"]}}, "remoteCache": {"enabled": True}}
+    shop.write({"turbo.json": json.dumps(config)})
+    assert shop.deliver(_BUILD).variables["TURBO_FORCE"] == "true"
+
+
 @pytest.mark.parametrize(("version", "message"), [("2.5.6", "warning: this version of Turborepo"), ("2.9.0", None)])
 def test_run_warns_if_the_installed_turborepo_drops_the_references(
     shop: Checkout, version: str, message: str | None
