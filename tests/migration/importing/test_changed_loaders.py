@@ -44,7 +44,9 @@ def test_a_wrapper_that_code_calls_still_chooses_between_the_files(command: Comm
     assert "API_TOKEN" not in run_env(command)
 
 
-@pytest.mark.parametrize("code", ['execSync("npm start")', "await $`cd . && pnpm start`"])
+@pytest.mark.parametrize(
+    "code", ['execSync(\n  "npm start",\n)', "spawn(['npm', 'start'])", "await $`cd . && pnpm start`"]
+)
 def test_a_program_that_starts_a_script_leaves_the_choice_to_that_script_s_wrapper(command: CommandLine, code):
     import_files(command, _FILES | _write_script("dotenv -e .env -- node app.js") | {"release.js": code})
     assert "API_TOKEN" not in run_env(command)

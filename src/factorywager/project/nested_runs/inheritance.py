@@ -135,12 +135,7 @@ class InheritedEnvironment:
         settings = settings or Settings.current()
         record = read_delivery_record(self.caller_variables)
         self.overridden = {name: record.pop(name) for name in (PROFILE.variable, STORE.variable) if name in record}
-        if ENTERED_APP_VARIABLE in environment:
-            record |= _find_entered(environment, record)
-        if DROPPED_VARIABLE in environment and DROPPED_VARIABLE not in record:
-            from factorywager.project.dotenv.app_environments import list_restored_names
-
-            record = dict.fromkeys(list_restored_names(environment), (KIND_SETTING, "", "", 1)) | record
+        record = _add_preloaded(environment, record)
         selection = _Selection(project, settings, record)
 
         for name, origin in record.items():
@@ -358,6 +353,17 @@ def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> 
     # The path of a file in memory, /proc/PID/fd/N, is a symbolic link.
     value = os.fsencode(text) if declaration.file is None else read_user_file(text, _VALUE_FILE, Deadline(None)).raw
     return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(value), "the environment")
+
+
+def _add_preloaded(environment: Mapping[str, str], record: dict[str, VariableOrigin]) -> dict[str, VariableOrigin]:
+    """Return a delivery record with the variables that Node's preload has set since."""
+    if ENTERED_APP_VARIABLE in environment:
+        record |= _find_entered(environment, record)
+    if DROPPED_VARIABLE in environment and DROPPED_VARIABLE not in record:
+        from factorywager.project.dotenv.app_environments import list_restored_names
+
+        record = dict.fromkeys(list_restored_names(environment), (KIND_SETTING, "", "", 1)) | record
+    return record
 
 
 def _find_entered(environment: Mapping[str, str], record: Mapping[str, VariableOrigin]) -> dict[str, VariableOrigin]:

@@ -41,7 +41,15 @@ from factorywager.project.survey.starts.search import find_broken_starts
 
 _EXTERNAL_LOADERS: Final = frozenset(name for name, loader in LOADERS.items() if loader.is_external)
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
-IMAGE_PREFIXES: Final = ("POSTGRES_", "MYSQL_", "MARIADB_", "MONGO_INITDB_", "RABBITMQ_DEFAULT_", "MINIO_ROOT_")
+IMAGE_PREFIXES: Final = (
+    "POSTGRES_",
+    "MYSQL_",
+    "MARIADB_",
+    "MONGO_INITDB_",
+    "RABBITMQ_DEFAULT_",
+    "MINIO_ROOT_",
+    "REDIS_",
+)
 _TOX_FILES: Final = {
     "tox.toml": "",
     "tox.ini": r"(?m)^\[(?:tox|testenv)\b",

@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from .nearby import NearbySurvey
     from .readers import RepositorySurvey
 
-_SCRIPT_RUNNERS: Final = (*PACKAGE_MANAGERS, "node --run", "make ", "just ")
+_SCRIPT_RUNNERS: Final = (*PACKAGE_MANAGERS, "node --run", "make", "just")
+_QUOTES: Final = "\"'`"
 _DEPENDENCY_FILES: Final = ("package.json", "pyproject.toml", "requirements.txt", "Pipfile", "go.mod", "Cargo.toml")
 
 
@@ -51,7 +52,8 @@ def is_called_in_code(nearby: NearbySurvey, signs: Sequence[str]) -> bool:
     directory = nearby.table.directory
     settings = set(read_package(directory).scripts).difference(read_scripts(directory).values())
     paths = [path for path in nearby.sources if path.endswith((*CODE_SUFFIXES, "nodemon.json", ".mocharc.json"))]
-    calls = [before + program for before in ('("', "('", "(`", "$`", "&& ") for program in _SCRIPT_RUNNERS]
+    calls = [f"{before}{program} " for before in (*_QUOTES, "&& ") for program in _SCRIPT_RUNNERS]
+    calls += [f"{quote}{program}{quote}" for quote in _QUOTES for program in _SCRIPT_RUNNERS]
     is_in_settings = any(sign in text for text in settings for sign in signs)
     return is_in_settings or any(sign in text for text in map(read_text, paths) for sign in (*signs, *calls))
 

@@ -25,7 +25,7 @@ Files = dict[str, str]
         (REFERENCE, PYTHON, "pytest", True),
         (REFERENCE | TEST_FILE, PYTHON, "python", False),
         (REFERENCE | TEST_DEFAULT, PYTHON, "python", False),
-        (REFERENCE | TEST_DEFAULT, "env-cmd", "node", True),  # the file won over the default too
+        (REFERENCE | TEST_DEFAULT, "env-cmd", "env-cmd node", True),  # the file won over the default too
         (REFERENCE | {"tests/test_db.py": TEST_DEFAULT["conftest.py"]}, PYTHON, "pytest", False),
         (REFERENCE | _PRODUCTION_FILE, NEXT, "next dev", False),
         (REFERENCE | _PRODUCTION_FILE, PYTHON, "NODE_ENV=production python", True),
@@ -68,7 +68,7 @@ def test_run_withholds_a_stored_secret_and_warns_if_a_test_file_sets_the_variabl
 ) -> None:
     shop.add(files, loader)
     delivered = shop.deliver(command)
-    assert "KEY" not in delivered.variables
+    assert delivered.variables.get("KEY") == ("test" if winner == ".env.test" and not loader else None)
     delivered.assert_messages(f"warning: KEY is set in {winner}, so the stored value is not passed")
     assert shop.deliver(command, only=["KEY"]).variables["KEY"] == "dev"
 
@@ -268,7 +268,7 @@ def test_selected_profile_s_secret_overrides_env_test_under_pytest(
         ({".env": "KEY=1", "artisan": "", ".env.ci": ""}, "phpdotenv", "APP_ENV=ci php artisan", {}),
         ({".env": "KEY = 1"}, "", "pytest", {"KEY": "1"}),
         ({".env": "KEY=1", **TEST_FILE}, "", "./app", {"KEY": "1"}),
-        ({".env": "KEY=1", **TEST_FILE}, "", "pytest", {}),
+        ({".env": "KEY=1", **TEST_FILE}, "", "pytest", {"KEY": "test"}),
         ({".env": "KEY=1", **TEST_DEFAULT}, "", "pytest", {}),
         ({".env": "KEY=1", ".env.local": "KEY=2"}, "", "./app", {}),
         ({".env": "KEY=1", "web/.env.production": "KEY=2"}, "", "./app", {}),

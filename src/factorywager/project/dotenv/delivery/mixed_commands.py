@@ -61,25 +61,40 @@ def settle_test_values(
         or any(runners.exports(file.path) for file in layout.imported)
     ):
         return winners
-    steps = [step for step in _list_steps(router.argv, runners) if not is_tooling(step.words)]
-    is_withheld = bool(task_paths) or not set(test_paths).isdisjoint(winners)
 
-    # A step that sets the variable itself gets that value either way.
-    steps = [step for step in steps if not any(word.startswith(f"{name}=") for word in step.launchers)]
+    steps = [step for step in _list_steps(router.argv, runners) if _depends_on_caller(step, name)]
     if not any(map(_may_run_tests, steps)):
         # Only the name of a task, such as `config-test`, has suggested tests.
         return [path for path in winners if path not in test_paths] if any(map(runs_app, steps)) else winners
 
-    others = [step for step in steps if not _may_run_tests(step)]
-    if is_withheld:
-        # What comes before the tests prepares them.
-        is_in_order = os.path.basename(router.argv[0]) != "make"
-        later = dropwhile(lambda step: is_in_order and not _may_run_tests(step), steps)
-        others = [step for step in later if step in others and _may_need(step, name)]
-    for path in (*test_paths, *task_paths) if others else ():
-        if tests := [step for step in steps if _may_use(step, path, is_withheld=is_withheld)]:
-            raise _make_error(layout, name, path, tests[0])
+    is_withheld = bool(task_paths) or not set(test_paths).isdisjoint(winners)
+    if _has_other_step(steps, name, router.argv, is_withheld=is_withheld):
+        _reject_tests(layout, name, steps, [*test_paths, *task_paths], is_withheld=is_withheld)
     return winners
+
+
+def _depends_on_caller(step: Step, name: str) -> bool:
+    """Whether a step is no tool, and does not set the variable itself."""
+    return not is_tooling(step.words) and not any(word.startswith(f"{name}=") for word in step.launchers)
+
+
+def _has_other_step(steps: Sequence[Step], name: str, argv: Sequence[str], *, is_withheld: bool) -> bool:
+    """Whether a step besides the tests gets the stored value, or would miss it."""
+    if not is_withheld:
+        return not all(map(_may_run_tests, steps))
+    # What comes before the tests prepares them.
+    is_in_order = os.path.basename(argv[0]) != "make"
+    later = dropwhile(lambda step: is_in_order and not _may_run_tests(step), steps)
+    return any(not _may_run_tests(step) and _may_need(step, name) for step in later)
+
+
+def _reject_tests(
+    layout: DotenvLayout, name: str, steps: Sequence[Step], paths: Sequence[str], *, is_withheld: bool
+) -> None:
+    for path in paths:
+        for step in steps:
+            if _may_use(step, path, is_withheld=is_withheld):
+                raise _make_error(layout, name, path, step)
 
 
 def _is_for_tests(layout: DotenvLayout, path: str) -> bool:

@@ -281,7 +281,7 @@ def _read_shell_command(command: str) -> _LoaderCommands:
     if re.match(
         r"[\s@]*sudo (?:docker[ -]compose\b.* (?:up|run)|npm (?:start|run)|node|\S*python3? \S+\.py)\b", command
     ):
-        yield "", [".env"], _SUDO._replace(is_for_compose="compose" in command)
+        yield "", [".env"], _SUDO._replace(is_for_compose="compose" in command and " -f" not in command)
     if piped := re.search(r"\b(?:eval|source) +\"?(?:[$<]+\(|`)(?:cat|grep|egrep|sed|xargs|<)(.*)", command):
         yield "shell", re.findall(r"[^\s|()`<]+", piped[1]), None
 

@@ -53,30 +53,16 @@ def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> I
     for service in services:
         layers = _list_layers(service, services)
         passed = {name for layer in layers for name in layer.list_variables()}
-        is_server_image = any(
-            SERVER_IMAGE.fullmatch(expand_defaults(layer.definition.get("image"))) for layer in layers
-        )
-        raw_files = service.list_raw_env_files()
-        if raw_files:
-            yield BrokenStart(
-                _RAW,
-                service.path,
-                raw_files,
-                set(passed),
-                is_repeated=True,
-                needs_all=True,
-                service=service.name,
-                is_certain=True,
-                is_built=True,
-                is_server_image=is_server_image,
-            )
+        is_server_image = any(map(_has_server_image, layers))
+        if service.list_raw_env_files():
+            yield _make_raw_start(service, set(passed))._replace(is_server_image=is_server_image)
         if is_server_image:
             continue
         env_files = [path for layer in layers for path in layer.list_env_files()]
         if env_files and not any(map(os.path.isfile, env_files)):  # it is for another machine
             continue
 
-        is_default = is_default_file(service.path) and not any("profiles" in layer.definition for layer in layers)
+        is_default = _starts_by_default(service, layers)
         passed.update(name for path in env_files for name in index_lines(survey.read_text(path)))
         mounts = service.list_mounts()
         for file in _list_visible_files(survey, service, mounts, is_app_known=bool(env_files)):
@@ -95,9 +81,26 @@ def find_service_starts(survey: Survey, services: Sequence[ComposeService]) -> I
                 service=service.name,
                 way="dev container" if is_for_dev_container(service.path) else "",
                 is_default=is_default,
-                is_certain=is_default and not is_for_dev_container(service.path) and any(map(_runs_project, layers)),
+                is_certain=is_default and _is_app(service, layers),
                 is_built=any("build" in layer.definition for layer in layers),
             )
+
+
+def _has_server_image(service: ComposeService) -> bool:
+    return SERVER_IMAGE.fullmatch(expand_defaults(service.definition.get("image"))) is not None
+
+
+def _make_raw_start(service: ComposeService, passed: set[str]) -> BrokenStart:
+    start = BrokenStart(_RAW, service.path, service.list_raw_env_files(), passed, service=service.name)
+    return start._replace(is_repeated=True, needs_all=True, is_certain=True, is_built=True)
+
+
+def _starts_by_default(service: ComposeService, layers: Sequence[ComposeService]) -> bool:
+    return is_default_file(service.path) and not any("profiles" in layer.definition for layer in layers)
+
+
+def _is_app(service: ComposeService, layers: Sequence[ComposeService]) -> bool:
+    return not is_for_dev_container(service.path) and any(map(_runs_project, layers))
 
 
 def _runs_project(service: ComposeService) -> bool:
