@@ -79,6 +79,28 @@ class Projects:
         self._stack.callback(self.fnox.do, "daemon", "stop")
         return self.fnox._replace(env={**self.fnox.env, "FNOX_DAEMON": "on"})
 
+    @cached_property
+    def dotenvx(self) -> Project | SkippedCase:
+        """dotenvx 3's native program, with an encrypted file whose key is in a keyring of its own."""
+        program = next(_MODULES.glob("@dotenvx/dotenvx-linux-*/dotenvx"), None)
+        if program is None:
+            return SkippedCase("dotenvx", f"{_BY_NPM}, on Linux")
+        made = self._project(
+            [str(program)], ".env", _lines("{}={}"), {**Keyring(self._stack, 0).env, "DO_NOT_TRACK": "1"}
+        )
+        made.do("encrypt")
+        if made.directory.joinpath(".env.keys").exists():
+            return SkippedCase("dotenvx", "it has not put its key into the keyring")
+        return made
+
+    @cached_property
+    def dotenvx_npm(self) -> Project | SkippedCase:
+        """The same, through the launcher that npm installs."""
+        node = shutil.which("node")
+        if isinstance(self.dotenvx, SkippedCase) or node is None:
+            return SkippedCase("dotenvx through npm", f"{_BY_NPM}, with Node")
+        return self.dotenvx._replace(program=[node, str(_MODULES / "@dotenvx/dotenvx/bin/dotenvx.cjs")])
+
     # --- in plain text --------------------------------------------------------------------------
 
     @cached_property
@@ -99,10 +121,6 @@ class Projects:
         made = self._project([program], ".envrc", _lines("export {}={}"))
         made.do("allow")
         return made
-
-    @cached_property
-    def dotenvx(self) -> Project | SkippedCase:
-        return self._in_node("dotenvx", "@dotenvx/dotenvx/src/cli/dotenvx.js")
 
     @cached_property
     def varlock(self) -> Project | SkippedCase:

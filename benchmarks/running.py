@@ -68,7 +68,8 @@ def cases(
         ("fnox_daemon", "fnox exec (cached by its daemon)", others.fnox_daemon, "exec"),
         ("mise", "mise x (plain text)", others.mise, "x"),
         ("varlock", "varlock run (plain text)", others.varlock, "run"),
-        ("dotenvx", "dotenvx run (plain text)", others.dotenvx, "run"),
+        ("dotenvx", "dotenvx run", others.dotenvx, "run"),
+        ("dotenvx_npm", "dotenvx run, from npm", others.dotenvx_npm, "run"),
     ):
         if isinstance(of, SkippedCase):
             yield of

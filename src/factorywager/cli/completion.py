@@ -10,28 +10,39 @@ import re
 import sys
 import warnings
 from argparse import ArgumentParser, Namespace
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, TextIO
 
 from factorywager.errors import FactoryWagerError
-from factorywager.stores.registry import PROVIDERS
 
-from .command_session import CommandSession
 from .command_tree import DESCRIPTIONS, VISIBLE
-from .entries.naming import find_manifest
 from .options import CommonOptions
-from .output import Output
 from .parser import Completer, add_options
-from .project import current
 from .registry import GROUPS, SPELLINGS, load
+
+if TYPE_CHECKING:
+    from .session import Session
 
 _TIMEOUT = 2.0
 
 
-def complete() -> None:
-    """Answer the shell and end the process; returns only if the shell's request is malformed."""
-    import argcomplete
+def complete(
+    open_session: Callable[..., Session] | None = None,
+    stream: TextIO | None = None,
+    finish: Callable[[int], object] = os._exit,
+) -> None:
+    """Answer the shell and end the process; returns only if the shell's request is malformed.
+
+    Args:
+        open_session: makes the session in which a name is looked up, as `CommandSession` does.
+        stream, finish: get the answer and the exit status, in place of the shell and the system.
+    """
+    from argcomplete import CompletionFinder
+
+    class Finder(CompletionFinder):
+        def _init_debug_stream(self) -> None:
+            """Keep stderr for that. In the daemon, descriptor 9 is not the shell's."""
 
     warnings.simplefilter("ignore")  # stderr is the terminal on which the user is typing
     if request := os.environ.get("_ARGCOMPLETE_WORDS"):
@@ -40,8 +51,16 @@ def complete() -> None:
         sys.stdout.write(answer_request(build_line_parser(request), request))
         sys.stdout.flush()
         os._exit(0)
+
     parser = build_line_parser(os.environ.get("COMP_LINE", ""))
-    argcomplete.autocomplete(parser, always_complete_options=False)  # options only after a `-`
+    parser.set_defaults(open_session=open_session)
+    Finder()(
+        parser,
+        always_complete_options=False,  # options only after a `-`
+        exit_method=finish,
+        output_stream=stream,
+        default_completer=_complete_files,  # type: ignore[arg-type]  # any callable will do
+    )
 
 
 def build_line_parser(line: str) -> ArgumentParser:
@@ -84,6 +103,11 @@ def _find_hidden_word(name: str) -> str:
 
 def complete_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
     """The variables of the project and its apps, and the other names in the services that the line so far selects."""
+    from factorywager.operations.named_listing import list_names
+
+    from .entries.naming import find_manifest
+    from .project import current
+
     names: list[str] = []
     with _open_session(parsed_args) as session:
         # The manifests come first, so that their variables are offered even if the store is locked.
@@ -95,10 +119,10 @@ def complete_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str
 
         # The entry stripe-key is left out if its variable, STRIPE_KEY, is offered for this prefix.
         for service in filter(None, (*session.services, session.shared_service)):
-            for info in session.run(session.operations.list(service)):
-                declarations = manifest.list_declarations(info.name) if manifest else ()
+            for name in session.run(list_names(session.operations, service)):
+                declarations = manifest.list_declarations(name) if manifest else ()
                 if not any(declaration.variable.startswith(prefix) for declaration in declarations):
-                    names.append(info.name)
+                    names.append(name)
 
     # Before `--`, a name that starts with a dash would be taken for an option.
     offers = [name for name in dict.fromkeys(names) if _can_offer(name, prefix)]
@@ -114,18 +138,25 @@ def complete_services(prefix: str, parsed_args: Namespace, **_: object) -> list[
 
 
 def _complete_profiles(parsed_args: Namespace, **_: object) -> list[str]:
+    from .project import current
+
     with _open_session(parsed_args) as session:
         return list(current.load_project(session, ()).profiles)
     return []
 
 
 @contextmanager
-def _open_session(parsed_args: Namespace) -> Iterator[CommandSession]:
+def _open_session(parsed_args: Namespace) -> Iterator[Session]:
     """An error, such as a locked store, ends the block silently: TAB is not the moment for it."""
+    from .command_session import CommandSession
+    from .output import Output
+
     option_values: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
     output = Output()
     output.quiet = True
-    session = CommandSession("completion", CommonOptions(**option_values, timeout=_TIMEOUT, no_input=True), output)
+    options = CommonOptions(**option_values, timeout=_TIMEOUT, no_input=True)
+    open_session = getattr(parsed_args, "open_session", None) or CommandSession
+    session = open_session("completion", options, output, ends_process=False)
     with suppress(FactoryWagerError), closing(session):
         yield session
 
@@ -156,7 +187,18 @@ def _complete_from(*values: str) -> Completer:
 
 
 def _complete_stores(**_: object) -> list[str]:
+    from factorywager.stores.registry import PROVIDERS
+
     return list(PROVIDERS.names())
+
+
+def _complete_files(prefix: str, **_: object) -> list[str]:
+    """The files and folders that start with a word. argcomplete's own completer starts bash twice for that."""
+    start = os.path.basename(prefix)
+    folder = prefix.removesuffix(start)
+    with suppress(OSError), os.scandir(os.path.expanduser(folder) or os.curdir) as entries:
+        return [folder + entry.name + "/" * entry.is_dir() for entry in entries if entry.name.startswith(start)]
+    return []
 
 
 def _complete_nothing(**_: object) -> list[str]:

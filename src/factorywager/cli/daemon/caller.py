@@ -7,6 +7,7 @@ import select
 import socket
 import struct
 import sys
+from collections.abc import Iterable
 from hmac import compare_digest
 from typing import TYPE_CHECKING, Any, Final
 
@@ -18,10 +19,12 @@ from factorywager.system.proc_stat import read_proc_stat
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 # Variables that the interpreter, the C library or OpenSSL reads once.  HOME leads to the user's own packages.
-STARTUP_ENV_PREFIXES: Final = (
+_STARTUP_ENV_PREFIXES: Final = (
     *(b"PYTHON", b"LC_", b"LANG", b"LD_", b"MALLOC_", b"GLIBC_", b"OPENSSL_"),
     *(b"GCONV_PATH=", b"LOCPATH=", b"TZ=", b"HOME="),
 )
+# The completion scripts set it. It only keeps the script's own folder out of `sys.path`, where no module is.
+_SAFE_PATH: Final = b"PYTHONSAFEPATH=1"
 
 _MAX_PROC_FILE_SIZE: Final = 1 << 23  # bytes; the arguments and the environment have 6 MiB at most (execve(2))
 _PEER_PIDFD: Final = 77  # SO_PEERPIDFD of asm-generic/socket.h, since Linux 6.5
@@ -54,6 +57,11 @@ def read_environ(process: str) -> list[bytes]:
     return [assignment for assignment in read_proc_file(f"{process}/environ").split(b"\0") if b"=" in assignment]
 
 
+def select_startup_variables(assignments: Iterable[bytes]) -> list[bytes]:
+    """Return those that decide how a process starts, and in which the daemon and its caller must agree."""
+    return [text for text in assignments if text.startswith(_STARTUP_ENV_PREFIXES) and text != _SAFE_PATH]
+
+
 def read_context(process: str) -> tuple[Any, ...]:
     """Return a process's privileges and interpreter startup settings. The daemon serves only clients that match it.
 
@@ -66,7 +74,7 @@ def read_context(process: str) -> tuple[Any, ...]:
     """
     root = os.stat(f"{process}/root")
     return (
-        sorted(variable for variable in read_environ(process) if variable.startswith(STARTUP_ENV_PREFIXES)),
+        sorted(select_startup_variables(read_environ(process))),
         [line for line in read_proc_file(f"{process}/status").decode().splitlines() if line.startswith(_STATUS_FIELDS)],
         (root.st_dev, root.st_ino),
         [os.stat(f"{process}/ns/{name}").st_ino for name in _NAMESPACES],

@@ -38,6 +38,7 @@ struct piece {
     uint32_t kind, size;
 };
 enum { STATUS = 0, STDOUT = 1, STDERR = 2, ARGUMENTS = 3, VARIABLES = 4 };
+enum { COMPLETIONS = 8 }; /* the descriptor at which argcomplete's scripts expect their answer */
 
 static char self[4096];  /* the path of this file, without links */
 static const char *name; /* the path by which it was started */
@@ -206,10 +207,23 @@ static int is_helper(char **argv) {
     return is(argv[1], "helper") && (is(argv[2], "git") || is(argv[2], "docker"));
 }
 
+static int is_completing(void) { return getenv("_ARGCOMPLETE") != NULL; }
+
+/* Whether `fw` has to stay, to mask the output.  A worker would find that out only after all its work. */
+static int is_masking(char **argv) {
+    for (; *argv && !is(*argv, "--"); argv++)
+        if (is(*argv, "--mask")) return 1;
+    return 0;
+}
+
 static int is_served(int argc, char **argv) {
     const char *last = argv[argc - 1];
+    if (is_completing()) /* PowerShell and old scripts want their answer in a file or on standard output */
+        return !getenv("_ARGCOMPLETE_STDOUT_FILENAME") && !getenv("_ARGCOMPLETE_WORDS") && !getenv("_ARC_DEBUG") &&
+               fcntl(COMPLETIONS, F_GETFD) >= 0;
     if (is_helper(argv)) return is(last, "get") || is(last, "store"); /* git stores what it has got, after each use */
-    return is(argv[1], "get") || is(argv[1], "run") || is(argv[1], "hook");
+    if (is(argv[1], "run")) return !is_masking(argv);
+    return is(argv[1], "get") || is(argv[1], "hook") || is(argv[1], "list");
 }
 
 /* Whether the loader injects a library.  It may read any variable at the start, as libfaketime reads FAKETIME. */
@@ -337,21 +351,23 @@ static int follow(int server) {
     int status = -1;
     struct piece piece;
     char *text = mmap(NULL, LONGEST, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    char *end = text;
+    char *end = text, *arguments = text;
     if (text == MAP_FAILED) return -1;
     mlock2(text, LONGEST, MLOCK_ONFAULT);
     while (receive(server, &piece, sizeof piece)) {
         prctl(PR_SET_DUMPABLE, 0); /* only now: the server has read what /proc says about us */
         if (piece.kind == STATUS) {
+            if (is_completing()) dup2(COMPLETIONS, STDOUT);
             status = print(text, end, piece.size);
             break;
         }
         if ((uint64_t)(end - text) + sizeof piece + piece.size > LONGEST) break;
         memcpy(end, &piece, sizeof piece);
         if (!receive(server, end + sizeof piece, piece.size)) break;
-        if (piece.kind == ARGUMENTS && end > text) break; /* what `run` has to say is said by the plain program */
+        if (piece.kind == ARGUMENTS) arguments = end;
         if (piece.kind == VARIABLES) {
-            become(texts(text), texts(end));
+            status = print(text, arguments, -1); /* the warnings */
+            if (status < 0 && !write_error) become(texts(arguments), texts(end));
             break;
         }
         end += sizeof piece + piece.size;

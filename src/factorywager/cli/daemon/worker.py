@@ -6,15 +6,16 @@ this process can exit at any point, and does so at every error, prompt or write.
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import socket
 import stat
 import struct
 import sys
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NoReturn, TextIO, cast
 
 from factorywager.cli.command_session import CommandSession
 from factorywager.cli.main import run_command_line
@@ -23,9 +24,11 @@ from factorywager.errors import StoreError
 from factorywager.flow import Flow
 from factorywager.middleware.stack import CallNext, OperationContext
 from factorywager.model.home import default_vault_directory, state_directory
+from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.operation import Operation
 from factorywager.model.settings import PREFIX
 from factorywager.stores.secret_service.connection import KeyringConnection
+from factorywager.stores.secret_service.early_connection import select_bus_variables
 from factorywager.system.files.descriptor import WRITE_ACCESS_MASK
 from factorywager.system.files.key_files import is_descriptor_path
 from factorywager.system.launch import Program, list_candidate_paths
@@ -42,9 +45,6 @@ if TYPE_CHECKING:
     from factorywager.model import Ref
     from factorywager.system.terminal.prompts import Prompts
 
-ANSWERED: Final = "answered"
-REJECTED: Final = "refused"
-
 _TIMEOUT: Final = 5  # seconds; SIGALRM ends what takes longer
 
 # As client.c has them.
@@ -55,12 +55,31 @@ _ALLOWED_AUDIT_EVENTS: Final = ("os.listdir", "os.scandir", "os.walk", "os.puten
 _PLUGINS: Final = "factorywager.stores.plugins"  # every installed provider is loaded through it
 
 
+class WorkerReport(NamedTuple):
+    """What a worker tells the server, as a line of JSON.
+
+    Attributes:
+        has_answered: false if it has rejected the caller.
+        modules: those that it had to import.
+        bus_variables: for the next worker's `EarlyConnection`; ``None`` if this one has used no keyring.
+        team_files: the paths of those that it has read, which the server parses for the next worker.
+    """
+
+    has_answered: bool
+    modules: Sequence[str] = ()
+    bus_variables: Mapping[str, str] | None = None
+    team_files: Sequence[str] = ()
+
+    def send(self, descriptor: int) -> None:
+        os.write(descriptor, f"{json.dumps(list(self))}\n".encode())
+
+
 def handle_client(connection: socket.socket, server_context: tuple[Any, ...], proof: bytes, reports: int) -> None:
     """Answer, or return or end without an answer.
 
     Args:
         server_context, proof: see `adopt_client_context`.
-        reports: a pipe to the server, for a line: `REJECTED`, or `ANSWERED` and the modules that had to be imported.
+        reports: a pipe to the server, for a `WorkerReport`.
     """
     known = set(sys.modules)
     disable_core_dumps()
@@ -68,14 +87,22 @@ def handle_client(connection: socket.socket, server_context: tuple[Any, ...], pr
     try:
         caller = adopt_client_context(connection, server_context, proof)
     except PermissionError:
-        os.write(reports, f"{REJECTED}\n".encode())
+        WorkerReport(has_answered=False).send(reports)
         return
+
+    team_files: set[str] = set()
+    sys.addaudithook(partial(_note_team_file, team_files))
 
     def report() -> None:
         _save_keyring_paths()
-        os.write(reports, f"{ANSWERED} {' '.join(sys.modules.keys() - known)}\n".encode())
+        WorkerReport(True, [*sys.modules.keys() - known], select_bus_variables(), [*team_files]).send(reports)
 
     _ClientOutput(connection, report).run_command(caller)
+
+
+def _note_team_file(paths: set[str], event: str, arguments: tuple[Any, ...]) -> None:
+    if event == "open" and isinstance(arguments[0], str) and arguments[0].endswith(".team"):
+        paths.add(os.path.abspath(arguments[0]))
 
 
 def exit_worker() -> NoReturn:
@@ -101,6 +128,7 @@ class _ClientOutput(Output):
     def __init__(self, connection: socket.socket, report: Callable[[], None]) -> None:
         super().__init__()
         self.report = report
+        self.has_output = False
         self._connection = connection
 
     def run_command(self, caller: ClientProcess) -> None:
@@ -110,31 +138,41 @@ class _ClientOutput(Output):
         if any(is_descriptor_path(value) for name, value in os.environ.items() if name.startswith(PREFIX)):
             exit_worker()  # only the client has that descriptor
         sys.argv = caller.argv
-        sys.stderr = _ClientStderr(self)
+        sys.stderr = _ClientStream(self, STDERR)
         sys.addaudithook(partial(_audit_hook, f"{state_directory()}{os.sep}hook"))
+        open_session = partial(_ReadOnlySession, caller.parent_pid)
+        if "_ARGCOMPLETE" in os.environ:
+            from factorywager.cli.completion import complete
+
+            complete(open_session, cast("TextIO", _ClientStream(self, STDOUT)), self._finish)
         words = HELPERS.get(os.path.basename(caller.argv[0]), ())
-        status = run_command_line([*words, *caller.argv[1:]], self, True, partial(_ReadOnlySession, caller.parent_pid))
+        self._finish(run_command_line([*words, *caller.argv[1:]], self, True, open_session))
+
+    def _finish(self, status: int) -> NoReturn:
         self.report()
         self._connection.sendall(_FRAME_HEADER.pack(_STATUS, status))
+        os._exit(0)
 
     def write(self, data: bytes | memoryview) -> None:
         self.send(STDOUT, data)
 
     def send(self, kind: int, data: bytes | memoryview) -> None:
         """Send a piece of the answer."""
+        self.has_output = True
         self._connection.sendmsg([_FRAME_HEADER.pack(kind, len(data)), data])
 
 
-class _ClientStderr:
-    """A replacement for ``sys.stderr`` that sends its text to the client."""
+class _ClientStream:
+    """A replacement for a text stream such as ``sys.stderr``, which sends its text to the client."""
 
     encoding = sys.stderr.encoding
 
-    def __init__(self, client_output: _ClientOutput) -> None:
+    def __init__(self, client_output: _ClientOutput, descriptor: int) -> None:
         self._client_output = client_output
+        self._descriptor = descriptor
 
     def write(self, text: str) -> None:
-        self._client_output.send(STDERR, text.encode(self.encoding, "backslashreplace"))
+        self._client_output.send(self._descriptor, text.encode(self.encoding, "backslashreplace"))
 
     def flush(self) -> None:
         pass
@@ -190,12 +228,20 @@ class _ReadOnlySession(CommandSession):
         )
         if executable is None:
             exit_worker()
+        # If execve(2) fails, as for a script without #!, the plain program would repeat the warnings.
+        if self._client_output.has_output and not _has_known_format(executable):
+            exit_worker()
         self._client_output.report()
         self._client_output.send(_ARGUMENTS, b"".join(word + b"\0" for word in (executable, *program.argv)))
         self._client_output.send(
             _VARIABLES, b"".join(b"%b=%b\0" % variable for variable in program.environment.items())
         )
         exit_worker()
+
+
+def _has_known_format(executable: bytes) -> bool:
+    with open(executable, "rb") as file:
+        return file.read(4).startswith((b"\x7fELF", b"#!"))
 
 
 def _audit_hook(hook_directory: str, event: str, arguments: tuple[Any, ...]) -> None:
@@ -207,7 +253,8 @@ def _audit_hook(hook_directory: str, event: str, arguments: tuple[Any, ...]) -> 
     if event == "import":  # a plugin may keep state, or have effects that no audit event shows
         harmless = arguments[0] != _PLUGINS
     elif event == "open":
-        harmless = not arguments[2] & WRITE_ACCESS_MASK and _is_rereadable(arguments[0])
+        path, _, flags = arguments
+        harmless = path == os.devnull or (not flags & WRITE_ACCESS_MASK and _is_rereadable(path))
     elif event == "socket.connect":  # a server answers late, and may be out of the caller's reach
         harmless = arguments[0].family == socket.AF_UNIX
     else:

@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 # Calls sent together; half of what may be unanswered, so that others can send as well.
 _CALLS_AT_ONCE = dbus.MAX_PENDING_CALLS // 2
 
+BUS_VARIABLES = ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR")
+
 
 class KeyringConnection:
     """A connection to one daemon, made by `_connect` and used until it is lost.
@@ -50,9 +52,11 @@ class KeyringConnection:
         paths: which item is which entry, as far as it is known.
         reads: reads that wait to be sent together.
         handover: has the paths that earlier processes found; only the workers of our own daemon set it.
+        last_daemon: that of this process's latest connection.
     """
 
     handover: ClassVar[PathHandover | None] = None
+    last_daemon: ClassVar[KeyringDaemon | None] = None
 
     def __init__(
         self,
@@ -70,7 +74,7 @@ class KeyringConnection:
         self.owner = owner
         self.paths = KnownPaths(bus.router, owner)
         self.reads = ReadBatcher(bus, session)
-        self.daemon = daemon
+        self.daemon = KeyringConnection.last_daemon = daemon
         self._owner_changes = bus.router.subscribe(api.is_owner_change)
 
     @property
@@ -156,7 +160,7 @@ class KeyringConnections:
         Args:
             user: an object that calls `release` in the end, or is forgotten.
         """
-        bus = (os.environ.get("DBUS_SESSION_BUS_ADDRESS"), os.environ.get("XDG_RUNTIME_DIR"))
+        bus = tuple(map(os.environ.get, BUS_VARIABLES))
         connections = _SHARED[bus]() if bus in _SHARED else None
         if connections is None:
             connections = cls()  # of two threads that do this at once, each has its own
@@ -218,7 +222,7 @@ class KeyringConnections:
             self._by_loop[event_loop] = connection
 
 
-_SHARED: dict[tuple[str | None, str | None], ref[KeyringConnections]] = {}
+_SHARED: dict[tuple[str | None, ...], ref[KeyringConnections]] = {}
 
 
 def _connect_with_retries(deadline: Deadline) -> Flow[KeyringConnection]:
