@@ -136,6 +136,7 @@ def test_benchmark_suite_measures_every_goal_except_optional_peers(tmp_path: Pat
     assert not [each for each in document["absent"] if each["reason"].startswith("failed")]
     # Every key that a goal names exists, unless it belongs to a peer that was left out by name.
     optional = {"keyring_rs.get", "encrypted.process", "encrypted.get", "encrypted.get_1000", "pykeepass.process"}
+    optional |= {"dotenvx_npm.process", "dotenvx_npm.memory"}
     optional |= {"dotenvx.process", "dotenvx.memory", "varlock.process", "varlock.memory"}
     optional |= {"pykeepass.get", "pykeepass.get_1000", "pass.process", "pass.get_1000"}
     optional |= {"hvac.get", "hvac.get_50", "hvac.process", "hvac.memory"}

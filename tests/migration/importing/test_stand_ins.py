@@ -70,7 +70,8 @@ def test_varlock_resolves_its_calls_after_an_import_and_its_export_is_piped_with
             (machine.directory / ".env").write_text(f"DB_PASSWORD=if(true, a1, b2)\nAPI_TOKEN={SECRET}\n")
 
         piped = machine.run("sh", "-c", f"{varlock} | fw import - --yes")
-        assert (piped.status, "sops" in piped.err) == (0, False)
+        assert piped.status == 0
+        assert "sops" not in piped.err
         assert machine.check("fw", "get", "DB_PASSWORD") == "a1\n"
 
         machine.directory = machine.home / "file"

@@ -159,9 +159,12 @@ def _collect_names(patterns: Iterable[str], text: str) -> set[str]:
 
 def _find_names(pattern: str, text: str) -> Iterator[tuple[str, int]]:
     """Yield the variable and the offset of each match. Matches may overlap."""
-    expanded = _expand_pattern(pattern, r"(\w+)")
-    for match in re.finditer(f"(?={expanded})", text, re.DOTALL):
+    # A lookahead would find them too, but `re` could then not skip to the pattern's first character.
+    search = re.compile(_expand_pattern(pattern, r"(\w+)"), re.DOTALL).search
+    match = search(text)
+    while match:
         yield "".join(match.groups("")), match.start()
+        match = search(text, match.start() + 1)
 
 
 def _is_conditional(name: str, text: str, offset: int) -> bool:

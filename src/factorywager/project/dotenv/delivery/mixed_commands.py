@@ -121,7 +121,9 @@ def _list_steps(argv: Sequence[str], runners: RunnerFiles) -> list[Step]:
     """Return the steps that a command runs under no condition."""
     directory = get_current_directory()
     if os.path.basename(argv[0]) == "make":
-        return [step for line in list_recipe_lines(argv[1:], directory) for step in split_line(line, directory)]
+        # The recipes of an inner make are among the lines.
+        lines = [line for line in list_recipe_lines(argv[1:], directory) if "$(MAKE)" not in line]
+        return [step for line in lines for step in split_line(line, directory)]
     script = next(filter(None, map(read_shell_script, argv[:2])), "")
     if always_runs_tests(script, directory):
         return split_line(script, directory)
