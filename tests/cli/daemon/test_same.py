@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -48,6 +49,7 @@ SERVED = {
     "run": ("run", "env", "-u", "FACTORYWAGER_READY"),
     "run a script": ("run", "--only", "DB_HOST", "sh", "-c", 'echo "$API_TOKEN,$DB_HOST,$0"; exit 3'),
     "hook": ("hook", "bash", "--update"),
+    "list as json": ("list", "--json"),
 }
 
 
@@ -114,6 +116,19 @@ def test_daemon_gives_the_same_status_and_line_count_at_a_terminal(shop: Ready, 
     assert shop.plain_calls == calls
     assert screens[0][0] == screens[1][0] == 0
     assert len(screens[0][1].splitlines()) == len(screens[1][1].splitlines()) == 1
+
+
+def test_list_is_served_with_the_same_table_at_a_narrow_terminal(shop: Ready) -> None:
+    screens = []
+    for route in ("0", "1"):
+        calls = shop.plain_calls
+        env = {**shop.env, "TERM": "xterm", "FACTORYWAGER_READY": route}
+        terminal = Terminal([str(shop.programs / "fw"), "list"], env=env, directory=shop.directory, size=(40, 24))
+        assert terminal.end() == 0
+        screens.append(re.sub(r"(?<= )\d+[sm]\b", "AGE", terminal.screen))  # the ages grow meanwhile
+    assert shop.plain_calls == calls
+    assert screens[0] == screens[1]
+    assert "API_TOKEN" in screens[0]
 
 
 @pytest.mark.long
