@@ -196,9 +196,13 @@ def _complete_files(prefix: str, **_: object) -> list[str]:
     """The files and folders that start with a word. argcomplete's own completer starts bash twice for that."""
     start = os.path.basename(prefix)
     folder = prefix.removesuffix(start)
-    with suppress(OSError), os.scandir(os.path.expanduser(folder) or os.curdir) as entries:
-        return [folder + entry.name + "/" * entry.is_dir() for entry in entries if entry.name.startswith(start)]
-    return []
+    directory = os.path.expanduser(folder) or os.curdir
+    try:
+        names = [*os.listdir(directory), *((os.curdir, os.pardir) if start else ())]
+    except OSError:
+        return []
+    names = [name for name in names if name.startswith(start) and name.isprintable()]
+    return [folder + name + "/" * os.path.isdir(os.path.join(directory, name)) for name in names]
 
 
 def _complete_nothing(**_: object) -> list[str]:

@@ -92,6 +92,15 @@ def test_tab_is_served_with_the_plain_programs_offers(shop: Ready, line: str, of
     assert press_tab(shop.plain, line) == press_tab(shop.served, line) == offers
 
 
+def test_tab_offers_the_parent_folder_and_skips_a_name_that_is_no_text(shop: Ready) -> None:
+    folder = shop.directory / "odd"
+    folder.mkdir()
+    (folder / "loop").symlink_to("loop")
+    (folder / "b\udcff").touch()
+    assert press_tab(shop.plain, "fw store restore odd/") == {"odd/loop"}
+    assert press_tab(shop.plain, "fw store restore odd/..") == {"odd/../"}
+
+
 def test_answer_for_a_file_is_left_to_the_plain_program(shop: Ready, unasked: dict[str, str], tmp_path: Path) -> None:
     answer = tmp_path / "answer"
     assert press_tab(shop.refused, "fw stat", _ARGCOMPLETE_STDOUT_FILENAME=str(answer), **unasked) == set()

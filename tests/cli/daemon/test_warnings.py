@@ -49,7 +49,6 @@ def test_warning_is_printed_once_for_a_script_without_a_shebang(shop: Ready) -> 
     assert plain.err.count("warning") == 1
 
 
-@pytest.mark.xfail(reason="the client prints it, execve(2) fails, and the plain program prints it again")
 def test_warning_is_printed_once_for_a_script_whose_interpreter_is_missing(shop: Ready) -> None:
     line = write_program(shop, "sudo", f"#!/bin/sh\r\n{_SCRIPT}")  # as Git checks it out with core.autocrlf
     plain = shop.plain.fw(line, status=None)
@@ -72,7 +71,6 @@ def test_run_with_a_warning_starts_a_program_that_the_user_may_not_read(fresh: R
     assert fresh.run_program(*argv, status=3) == expected
 
 
-@pytest.mark.long
 def test_value_that_differs_from_the_teams_is_noticed_after_runs_with_equal_values(fresh: Ready) -> None:
     (fresh.directory / "factorywager.toml").write_text(f"{_MANIFEST}[secrets.DB_URL]\n")
     for name in ("API_TOKEN", "DB_URL"):

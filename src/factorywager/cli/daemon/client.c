@@ -338,10 +338,9 @@ static char **texts(char *text) {
 /* Become a program; returns if that fails. */
 static void become(char **arguments, char **variables) {
     if (!arguments || !variables) return;
-    /* what `alone` of system/launch.py does */
+    /* with the new session keyring, what `alone` of system/launch.py does */
     signal(SIGPIPE, SIG_DFL);
     signal(SIGXFSZ, SIG_DFL);
-    if (syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, NULL) < 0) return;
     syscall(SYS_keyctl, KEYCTL_LINK, KEY_SPEC_USER_KEYRING, KEY_SPEC_SESSION_KEYRING);
     execve(arguments[0], arguments + 1, variables);
 }
@@ -366,6 +365,7 @@ static int follow(int server) {
         if (!receive(server, end + sizeof piece, piece.size)) break;
         if (piece.kind == ARGUMENTS) arguments = end;
         if (piece.kind == VARIABLES) {
+            if (syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, NULL) < 0) break; /* before a warning is out */
             status = print(text, arguments, -1); /* the warnings */
             if (status < 0 && !write_error) become(texts(arguments), texts(end));
             break;

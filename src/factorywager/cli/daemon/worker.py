@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import socket
 import stat
@@ -241,7 +242,10 @@ class _ReadOnlySession(CommandSession):
 
 def _has_known_format(executable: bytes) -> bool:
     with open(executable, "rb") as file:
-        return file.read(4).startswith((b"\x7fELF", b"#!"))
+        start = file.read(256)  # as much as Linux reads
+    if shebang := re.match(rb"#![ \t]*([^ \t\n\0]+)", start):
+        return os.access(shebang[1], os.X_OK)
+    return start.startswith(b"\x7fELF")
 
 
 def _audit_hook(hook_directory: str, event: str, arguments: tuple[Any, ...]) -> None:

@@ -36,6 +36,9 @@ class EarlyConnection:
         self._pool = KeyringConnections.shared(self)
         with suppress(StoreError):  # the command connects by itself, and reports what is wrong
             blocking.run(self._pool.obtain(Deadline(_TIMEOUT)))
+        daemon = KeyringConnection.last_daemon
+        if daemon is not None and not daemon.signals_before_reply:  # another keyring has taken GNOME's place
+            self._pool.close()
         KeyringConnection.last_daemon = None  # it is to tell whether the command has connected
 
     def close_if_outdated(self) -> None:
