@@ -197,10 +197,11 @@ def test_administer_does_not_log_its_action_s_return_value_as_secret_names(resul
     turned_on()
     events: list[Event] = []
     store = operations(links=[ObserverMiddleware([events.append])]).internally("test")
-    for verb in Verb.ALL:
+    verbs = [verb for verb in Verb.ALL if verb not in (Verb.DELETE, Verb.DELETE_MANY)]  # those have their own methods
+    for verb in verbs:
         assert run(store.administer(verb, act, SERVICE)) is result
-    assert [event.names for event in events] == [()] * len(Verb.ALL)
-    assert [names for _, names, _ in told()] == [[]] * len(Verb.ALL)
+    assert [event.names for event in events] == [()] * len(verbs)
+    assert [names for _, names, _ in told()] == [[]] * len(verbs)
 
 
 def test_audit_event_skips_the_nested_lists_that_release_1_5_0_logged_as_names() -> None:

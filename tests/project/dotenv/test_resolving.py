@@ -229,7 +229,7 @@ def test_a_failing_store_does_not_give_a_profile_development_values(
 def test_run_starts_pytest_despite_an_unreachable_store_if_env_test_has_the_value(shop: Checkout) -> None:
     shop.add(COMMENT | TEST_FILE)
     shop.operations = Operations(_UnreachableStore())
-    assert shop.deliver("pytest").variables == {}
+    assert shop.deliver("pytest").variables == {"KEY": "test"}
     with pytest.raises(UnavailableError):
         shop.deliver("./app")
 

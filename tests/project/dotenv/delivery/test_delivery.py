@@ -144,7 +144,7 @@ def test_a_nested_run_replaces_an_outdated_value_from_the_outer_run(shop: Checko
 def test_run_delivers_the_secrets_of_env_test_only_to_a_test_command(shop: Checkout, form: str) -> None:
     shop.add({**COMMENT, ".env.test": f"KEY=test # {form}\nA=a # shadowed comment\nPORT=81"})
     in_tests = shop.deliver("pytest")
-    assert in_tests.variables == {"KEY": "test"}
+    assert in_tests.variables == {"KEY": "test", "PORT": "81"}
     assert in_tests.delivery.modes == {"test"}
     assert in_tests.delivery.list_secrets_to_mask(["KEY"]) == {"KEY_2": "test"}
     for command, expected in (("./app", "dev"), ("KEY=mine pytest", "mine")):
