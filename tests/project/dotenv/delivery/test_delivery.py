@@ -43,11 +43,11 @@ def test_name_filter_applies_only_except_and_scope_options_to_undeclared_variabl
     ("files", "keys", "command", "expected", "message"),
     [
         ({".env": "KEY="}, "", "./app", {"KEY": ""}, None),
-        ({".env": "KEY=", **TEST_FILE}, "", "pytest", {}, None),
+        ({".env": "KEY=", **TEST_FILE}, "", "pytest", {"KEY": "test"}, None),
         ({".env": "KEY= # disabled"}, "", "./app", {}, None),
         ({".env": ""}, "", "./app", {}, "warning: no value for KEY*`fw setup KEY`"),
         ({".env": ""}, "required = false", "./app", {}, None),
-        ({".env": "KEY= # comment", **TEST_FILE}, "", "pytest", {}, None),
+        ({".env": "KEY= # comment", **TEST_FILE}, "", "pytest", {"KEY": "test"}, None),
         ({".env": "KEY=${UNSET}"}, "", "./app", {}, None),
     ],
 )
@@ -147,9 +147,9 @@ def test_run_delivers_the_secrets_of_env_test_only_to_a_test_command(shop: Check
     assert in_tests.variables == {"KEY": "test", "PORT": "81"}
     assert in_tests.delivery.modes == {"test"}
     assert in_tests.delivery.list_secrets_to_mask(["KEY"]) == {"KEY_2": "test"}
-    for command, expected in (("./app", "dev"), ("KEY=mine pytest", "mine")):
+    for command, expected in (("./app", {"KEY": "dev"}), ("KEY=mine pytest", {"KEY": "mine", "PORT": "81"})):
         delivered = shop.deliver(command)
-        assert delivered.variables == {"KEY": expected}
+        assert delivered.variables == expected
         assert delivered.delivery.modes == set()
 
 
