@@ -181,7 +181,7 @@ def test_fw_run_in_test_mode_withholds_a_secret_that_env_test_sets_if_there_is_n
     said = import_files(command, {".env": f"DATABASE_URL={_URL}\n", ".env.test": "DATABASE_URL=sqlite://\n"})
     assert ".env.test also sets DATABASE_URL" in said
     assert run_env(command) == {"DATABASE_URL": _URL}
-    assert run_env(command, env={"NODE_ENV": "test"}) == {"NODE_ENV": "test"}
+    assert run_env(command, env={"NODE_ENV": "test"}) == {"NODE_ENV": "test", "DATABASE_URL": "sqlite://"}
 
 
 def test_fw_run_passes_dotenv_settings_at_lowest_precedence_if_the_project_has_no_loader(command: CommandLine) -> None:

@@ -27,7 +27,7 @@ def test_writes_on_a_full_disk_raise_storage_full_error_and_keep_existing_values
     for number in range(3):
         with pytest.raises(StorageFullError) as caught:
             put(vault, "entry", f"made-up-{number}" * 10_000)
-        assert "nothing was changed" in (caught.value.hint or "")
+        assert "free some space" in (caught.value.hint or "")
         assert read(vault, "entry") == "made-up-old"
     values = {f"entry-{number}": Secret("made-up" * 1000) for number in range(20)}
     with pytest.raises(StorageFullError):
