@@ -27,13 +27,14 @@ def is_used_throughout(
     if any(runners.exports(file.path) for file in layout.imported if name in file.lines and file.path != path):
         return False
 
-    file = next((file for file in layout.files if file.path == path), None)
+    file = layout.find_file(path)
     if file is not None:
         if not is_loaded_by_tests(layout, file):
             return False
         # With APP_ENV=test, every step is in that mode.
         if TEST in find_modes([], environment, layout.table.directory):
             return True
+
     steps = runners.list_steps()
     return bool(steps) and all(is_served_by(step, path) for step in steps)
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from functools import cached_property
 from itertools import dropwhile
 from typing import TYPE_CHECKING, Final
 
@@ -29,48 +30,73 @@ from .certainty import is_loaded_by_tests
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
 
-    from .routing import VariableRouter
     from .runner_files import RunnerFiles
 
 _GOAL_RUNNERS: Final = ("make", "just", "task")
 
 
-def settle_test_values(
-    layout: DotenvLayout,
-    name: str,
-    paths: Sequence[str],
-    winners: list[str],
-    router: VariableRouter,
-    runners: RunnerFiles,
-) -> list[str]:
-    """Return the files whose value the command takes in place of the stored one, after a look at its steps.
+class MixedCommand:
+    """Looks at the steps of a command that may start both tests and the app.
 
     Args:
-        paths: the files that have another value for the variable.
-        winners: those of them that win if the command's mode alone decides.
-
-    Raises:
-        ConflictError: the tests need such a file's value, and another step the stored one.
+        environment: those of the caller's variables that count.
     """
-    test_paths = [path for path in paths if _is_for_tests(layout, path)]
-    # A task's own value wins too, but another task may lack one.
-    task_paths = [path for path in winners if identify_runner(path) and not runners.has_own_value_throughout(name)]
-    if (
-        not (test_paths or task_paths)
-        or _is_meant_for_tests(router)
-        or any(runners.exports(file.path) for file in layout.imported)
-    ):
+
+    def __init__(self, argv: Sequence[str], environment: Mapping[str, str], runners: RunnerFiles) -> None:
+        self._argv = argv
+        self._environment = environment
+        self._runners = runners
+
+    def settle_test_values(
+        self, layout: DotenvLayout, name: str, paths: Sequence[str], winners: list[str]
+    ) -> list[str]:
+        """Return the files whose value the command takes in place of the stored one, after a look at its steps.
+
+        Args:
+            paths: the files that have another value for the variable.
+            winners: those of them that win if the command's mode alone decides.
+
+        Raises:
+            ConflictError: the tests need such a file's value, and another step the stored one.
+        """
+        test_paths = [path for path in paths if _is_for_tests(layout, path)]
+        task_paths = self._select_task_paths(name, winners)
+        if not test_paths and not task_paths:
+            return winners
+        if self._has_one_value(layout):
+            return winners
+
+        steps = [step for step in self._steps if _depends_on_caller(step, name)]
+        if not any(map(_may_run_tests, steps)):
+            return _drop_test_paths(winners, test_paths, steps)
+
+        is_withheld = bool(task_paths) or not set(test_paths).isdisjoint(winners)
+        if _has_other_step(steps, name, self._argv, is_withheld=is_withheld):
+            _reject_tests(layout, name, steps, [*test_paths, *task_paths], is_withheld=is_withheld)
         return winners
 
-    steps = [step for step in _list_steps(router.argv, runners) if _depends_on_caller(step, name)]
-    if not any(map(_may_run_tests, steps)):
-        # Only the name of a task, such as `config-test`, has suggested tests.
-        return [path for path in winners if path not in test_paths] if any(map(runs_app, steps)) else winners
+    def _select_task_paths(self, name: str, winners: Sequence[str]) -> list[str]:
+        """Return the runners' files among the winners, if a task's own value wins while another task may lack one."""
+        return [path for path in winners if identify_runner(path) and not self._runners.has_own_value_throughout(name)]
 
-    is_withheld = bool(task_paths) or not set(test_paths).isdisjoint(winners)
-    if _has_other_step(steps, name, router.argv, is_withheld=is_withheld):
-        _reject_tests(layout, name, steps, [*test_paths, *task_paths], is_withheld=is_withheld)
-    return winners
+    def _has_one_value(self, layout: DotenvLayout) -> bool:
+        """Whether all steps are meant to have the same value, so that there is nothing to settle."""
+        if _is_meant_for_tests(self._argv, self._environment):
+            return True
+        # The runner's own copy of `.env` used to win over the tests' value.
+        return any(self._runners.exports(file.path) for file in layout.imported)
+
+    @cached_property
+    def _steps(self) -> list[Step]:
+        return _list_steps(self._argv, self._runners)
+
+
+def _drop_test_paths(winners: list[str], test_paths: Sequence[str], steps: Sequence[Step]) -> list[str]:
+    """Return the winners for steps of which none runs tests."""
+    if not any(map(runs_app, steps)):
+        return winners
+    # Only the name of a task, such as `config-test`, has suggested tests.
+    return [path for path in winners if path not in test_paths]
 
 
 def _depends_on_caller(step: Step, name: str) -> bool:
@@ -100,21 +126,21 @@ def _reject_tests(
 def _is_for_tests(layout: DotenvLayout, path: str) -> bool:
     if identify_runner(path) or path in map(layout.resolve_path, layout.table.hides):
         return False
-    file = next((file for file in layout.files if file.path == path), None)
+    file = layout.find_file(path)
     return is_test_path(path, layout.table.directory) if file is None else is_loaded_by_tests(layout, file)
 
 
-def _is_meant_for_tests(router: VariableRouter) -> bool:
+def _is_meant_for_tests(argv: Sequence[str], environment: Mapping[str, str]) -> bool:
     """Whether the caller's mode, or the name of what was typed, makes every step a part of the tests."""
-    if not router.argv or TEST in find_modes([], router.environment, get_current_directory()):
+    if not argv or TEST in find_modes([], environment, get_current_directory()):
         return True
-    program, *arguments = router.argv
+    program, *arguments = argv
     if os.path.basename(program) in _GOAL_RUNNERS:
         goals = [word for word in arguments if not word.startswith("-") and "=" not in word]
         return bool(goals) and all(map(has_test_word, goals))
     if program in PACKAGE_MANAGERS:
         return arguments[:1] == ["t"] or has_test_word(" ".join(arguments))
-    return "-c" not in arguments and has_test_word(" ".join(map(os.path.basename, router.argv)))
+    return "-c" not in arguments and has_test_word(" ".join(map(os.path.basename, argv)))
 
 
 def _list_steps(argv: Sequence[str], runners: RunnerFiles) -> list[Step]:
