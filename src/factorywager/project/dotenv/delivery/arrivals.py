@@ -129,16 +129,25 @@ class Arrivals:
             return
         from factorywager.project.survey.scripts.workspaces import list_packages
 
-        unlinked = {name: value for name, value in unlinked.items() if self._may_drop(name)}
-        for folder in dict.fromkeys([*members, *list_packages(layout.table.directory)] if unlinked else ()):
-            own_files = DotenvLayout(DotenvTable(folder), folder)
-            for name, value in unlinked.items():
-                if name in self._needed.get(folder, ()) or own_files.find_rivals(name, None):
-                    continue
-                if runs_in_node(layout) and _takes_variable(layout, name, value):
-                    self.preloaded.setdefault(folder, {})[name] = value
-                elif folder in members and self._drops(layout, name, folder):
-                    self._add_missed(layout, name, value, folder)
+        droppable = {name: value for name, value in unlinked.items() if self._may_drop(name)}
+        if not droppable:
+            return
+        for folder in dict.fromkeys([*members, *list_packages(layout.table.directory)]):
+            self._add_package(layout, droppable, folder, is_member=folder in members)
+
+    def _add_package(self, layout: DotenvLayout, values: Mapping[str, str], folder: str, *, is_member: bool) -> None:
+        """Note how the values of the root's file reach one package's tasks, or that they do not."""
+        own_files = DotenvLayout(DotenvTable(folder), folder)
+        for name, value in values.items():
+            if name in self._needed.get(folder, ()):  # `add_app` has followed it
+                continue
+            if own_files.find_rivals(name, None):  # the package has a value of its own
+                continue
+
+            if runs_in_node(layout) and _takes_variable(layout, name, value):
+                self.preloaded.setdefault(folder, {})[name] = value
+            elif is_member and self._drops(layout, name, folder):
+                self._add_missed(layout, name, value, folder)
 
     def _add_missed(self, layout: DotenvLayout, name: str, value: str, folder: str) -> None:
         self.missed.add(name)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from factorywager.errors import NotFoundError
@@ -30,17 +30,34 @@ def open_owners(app: Resolver, layout: DotenvLayout) -> Iterator[tuple[Resolver,
             owner = app.open_directory(folder, profile=None)
         except NotFoundError:  # the file is in plaintext
             continue
-        theirs = owner.dotenv.layouts[-1] if owner.dotenv.layouts else None
-        files = [file for file in theirs.imported if file.path in paths] if theirs else []
-        if not theirs or not files or theirs.table.directory in served or owner.project.root != app.project.root:
+        files = _list_lent_files(app, owner, paths, served)
+        if not files:
             owner.close()
             continue
+        served.add(owner.dotenv.layouts[-1].table.directory)
 
-        served.add(theirs.table.directory)
+        # A deployment must not get the other project's values for development.
         if app.manifest.has_selected_profile and not owner.manifest.has_selected_profile and is_deploying(app):
             owner.close()
             owner = app.open_directory(folder, app.manifest.profiles[-1])
         yield owner, files
+
+
+def _list_lent_files(
+    app: Resolver, owner: Resolver, paths: Collection[str], served: Collection[str]
+) -> list[DotenvFile]:
+    """Return those of the paths' files that a project has imported, if it is to deliver their secrets to the app.
+
+    Args:
+        served: the folders whose secrets the app gets already.
+    """
+    if not owner.dotenv.layouts:
+        return []
+    theirs = owner.dotenv.layouts[-1]
+    files = [file for file in theirs.imported if file.path in paths]
+    if not files or theirs.table.directory in served:
+        return []
+    return files if owner.project.root == app.project.root else []
 
 
 def _is_own(layout: DotenvLayout, path: str) -> bool:

@@ -249,12 +249,10 @@ class FolderDelivery:
 
         A variable is left out if it is among ``withheld``, or if a selected profile or the caller sets it.
         """
-        comments = []
-        for line in file.lines.values():
-            is_comment = line.form == "comment" or line.is_uncommented_uri
-            if is_comment and not line.is_shadowed and line.name not in withheld:
-                comments.append(line)
-        if not comments or not (self.router.is_loaded(layout, file) or self._builds_with(resolver, file)):
+        comments = [line for line in _list_comments(file) if line.name not in withheld]
+        if not comments:
+            return {}
+        if not self.router.is_loaded(layout, file) and not self._builds_with(resolver, file):
             return {}
 
         lines_to_read = []
@@ -381,3 +379,9 @@ def _has_base_secret(layout: DotenvLayout, name: str) -> bool:
     """Return whether a loader would have fallen back on a secret, where `fw` passes none for a disabled line."""
     line = layout.find_base_line(name)
     return line is not None and line.refers_to_store
+
+
+def _list_comments(file: DotenvFile) -> list[DotenvLine]:
+    """Return the comments that stand for a file's secrets, even without their ``#``, unless they are shadowed."""
+    comments = [line for line in file.lines.values() if line.form == "comment" or line.is_uncommented_uri]
+    return [line for line in comments if not line.is_shadowed]

@@ -69,11 +69,22 @@ def _list_mode_files(layout: DotenvLayout, router: VariableRouter) -> list[Doten
 
     files = [file for file in candidates if _is_in_mode(file, router) and is_loaded_by_python(layout, file, router)]
     is_local_start = not layout.selected and router.modes <= _LOCAL_MODES
-    if is_local_start and _has_only_mode_files(layout) and not any(file in layout.imported for file in files):
-        files += [file for file in candidates if is_for(file, _DEVELOPMENT) and file not in files]
     if is_local_start:
-        files += [file for file in candidates if file.mode in _SECRET_PARTS and _was_loaded(layout, file)]
+        files += _list_default_files(layout, candidates, chosen=files)
     return sorted(files, key=lambda file: (not is_for(file, TEST), not file.is_local))
+
+
+def _list_default_files(
+    layout: DotenvLayout, candidates: list[DotenvFile], *, chosen: list[DotenvFile]
+) -> list[DotenvFile]:
+    """Return the candidates that a start on a developer's computer reads besides those that its mode has chosen."""
+    files = []
+    # If no imported file is for every mode or for this one, .env.development has the project's values.
+    if _has_only_mode_files(layout) and not any(file in layout.imported for file in chosen):
+        files += [file for file in candidates if is_for(file, _DEVELOPMENT) and file not in chosen]
+
+    files += [file for file in candidates if file.mode in _SECRET_PARTS and _was_loaded(layout, file)]
+    return files
 
 
 def _list_unselected_mode_files(layout: DotenvLayout) -> list[DotenvFile]:

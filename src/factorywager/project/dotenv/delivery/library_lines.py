@@ -119,26 +119,28 @@ class LibraryLines:
         return {name: look_up(name) for name in names}
 
     def _add_file(self, layout: DotenvLayout, file: DotenvFile, *, is_weak: bool) -> None:
-        declared = self._resolver.manifest.declarations
         templates = read_templates(file.text)
-        for name, line in file.lines.items():
-            if self._is_kept(name) or (name in declared and not self._may_replace(layout, file, name)):
+        for name in file.lines:
+            if not self._may_win(layout, file, name, is_weak=is_weak):
                 continue
-            if is_weak and (layout.find_primary_file(name) is not None or name in layout.table.variables):
-                continue
-            base_file = layout.find_base_file(name)
-            if base_file is not None and base_file.is_local and yields_to_local(file):
-                continue
+            line = _read_line(layout, file, name, templates)
+            if line is not None:
+                self._lines[name] = line
 
-            base = layout.find_base_line(name)
-            if not line.refers_to_store:
-                if name in templates and not has_reference_text(templates[name]):
-                    self._lines[name] = _Line(layout, file, templates[name])
-            elif file in layout.imported:
-                if not line.is_shadowed:
-                    self._lines[name] = _Line(layout, file, None)
-            elif line.form == "reference" and base is not None and base.text == line.text:  # `cp .env .env.test`
-                self._lines[name] = _Line(layout, file, f"${{{name}}}")
+    def _may_win(self, layout: DotenvLayout, file: DotenvFile, name: str, *, is_weak: bool) -> bool:
+        """Whether a file's line wins over the value that a variable has without it."""
+        if self._is_kept(name):
+            return False
+        if name in self._resolver.manifest.declarations and not self._may_replace(layout, file, name):
+            return False
+        # A weaker file only adds variables.
+        if is_weak and (layout.find_primary_file(name) is not None or name in layout.table.variables):
+            return False
+
+        # The loaders that read both let .env.local win over .env.development.
+        base_file = layout.find_base_file(name)
+        is_set_locally = base_file is not None and base_file.is_local
+        return not (is_set_locally and yields_to_local(file))
 
     def _is_kept(self, name: str) -> bool:
         """Whether the caller's value wins."""
@@ -157,23 +159,22 @@ class LibraryLines:
 
     def _add_built_lines(self) -> None:
         """Add a base file's ``URL=db://${HOST}/shop`` if a line here, or the caller, replaces HOST."""
-        templates = {
-            name: _Line(layout, file, template)
-            for layout in self._resolver.dotenv.layouts
-            for file in layout.imported
-            if file.mode is None and "${" in file.text and layout.may_read_values(file)
-            for name, template in read_templates(file.text).items()
-            if "${" in template and layout.find_primary_file(name) is file and not file.lines[name].refers_to_store
-        }
-        declared = self._resolver.manifest.declarations
-        while built := {
-            name: line
-            for name, line in templates.items()
-            if name not in self._lines and not self._is_kept(name)
-            if name not in declared or not self._resolver.is_inherited(name)
-            if any(self._is_part_replaced(line.layout, part) for part in line.parts)
-        }:
+        candidates: dict[str, _Line] = {}
+        for layout in self._resolver.dotenv.layouts:
+            for file in layout.imported:
+                candidates |= _read_built_lines(layout, file)
+
+        # An added line may be a part of a further one.
+        while built := {name: line for name, line in candidates.items() if self._needs_rebuilding(name, line)}:
             self._lines |= built
+
+    def _needs_rebuilding(self, name: str, line: _Line) -> bool:
+        """Whether a base file's line decides a variable's value, and one of its parts is replaced."""
+        if name in self._lines or self._is_kept(name):
+            return False
+        if name in self._resolver.manifest.declarations and self._resolver.is_inherited(name):
+            return False
+        return any(self._is_part_replaced(line.layout, part) for part in line.parts)
 
     def _is_part_replaced(self, layout: DotenvLayout, name: str) -> bool:
         """Whether the loader had another value for a variable when it read the base file."""
@@ -187,3 +188,31 @@ class LibraryLines:
         # pydantic-settings, for one, takes a part from the same file if it can.
         loaders = [loader for loader in layout.loaders if loader.runtime == PYTHON]
         return not any(loader.overrides or loader.expands_from_file for loader in loaders)
+
+
+def _read_line(layout: DotenvLayout, file: DotenvFile, name: str, templates: Mapping[str, str]) -> _Line | None:
+    """Return what a file's line gives a variable; ``None`` if it gives no value."""
+    line = file.lines[name]
+    if not line.refers_to_store:
+        has_value = name in templates and not has_reference_text(templates[name])
+        return _Line(layout, file, templates[name]) if has_value else None
+
+    if file in layout.imported:
+        return None if line.is_shadowed else _Line(layout, file, None)
+
+    # After `cp .env .env.test`, the copied reference stands for the base file's value.
+    base = layout.find_base_line(name)
+    is_copied = line.form == "reference" and base is not None and base.text == line.text
+    return _Line(layout, file, f"${{{name}}}") if is_copied else None
+
+
+def _read_built_lines(layout: DotenvLayout, file: DotenvFile) -> dict[str, _Line]:
+    """Return the lines of a base file that are built from other variables, and that no stronger file overrides."""
+    if file.mode is not None or "${" not in file.text or not layout.may_read_values(file):
+        return {}
+
+    lines = {}
+    for name, template in read_templates(file.text).items():
+        if "${" in template and layout.find_primary_file(name) is file and not file.lines[name].refers_to_store:
+            lines[name] = _Line(layout, file, template)
+    return lines

@@ -55,29 +55,50 @@ def resolve_with_lines(
         resolve: returns the outcomes that the project has without those lines.
         is_store_first: whether a stored value wins over a line, as a test's fake value does.
     """
-    declared = resolver.manifest.declarations
     parts = lines.collect_parts(names)
     unreadable = _list_unreadable(resolver, parts - {*names})
-    known = (parts - unreadable) & {*declared, *resolver.list_settings()}
-    if not (is_store_first or resolver.manifest.has_selected_profile):
-        known -= lines.list_independent()  # no need to unlock a secret that is replaced anyway
+    needed = _select_needed(resolver, lines, parts - unreadable, is_store_first=is_store_first)
+    in_order = dict.fromkeys([*names, *sorted(parts)])
+    outcomes = yield from resolve([name for name in in_order if name in needed])
 
-    outcomes = yield from resolve([name for name in dict.fromkeys([*names, *sorted(parts)]) if name in known])
     result: dict[str, ValueOutcome] = {}
     try:
         if is_store_first:
-            lines.exclude(name for name in outcomes if name in declared and resolver.dotenv.is_stored(outcomes[name]))
-        replaced = [name for name in lines.names if name in names]
-
-        others: dict[str, str | None] = {**resolver.environment, **dict.fromkeys(unreadable)}
-        others |= _reveal_parts(outcomes, lines.collect_parts(replaced))
-
-        values = yield from lines.read_values(replaced, others)
+            lines.exclude(_list_stored(resolver, outcomes))
+        values = yield from _read_replaced(resolver, lines, names, outcomes, unreadable)
         result = {name: outcomes[name] for name in names if name in outcomes and name not in values}
         result |= {name: _make_outcome(resolver, lines, name, text) for name, text in values.items()}
     finally:
         wipe_outcomes({name: outcome for name, outcome in outcomes.items() if result.get(name) is not outcome})
     return {name: result[name] for name in names if name in result}
+
+
+def _select_needed(resolver: Resolver, lines: LibraryLines, names: set[str], *, is_store_first: bool) -> set[str]:
+    """Return those of the variables that the project has to resolve before the lines are read."""
+    known = names & {*resolver.manifest.declarations, *resolver.list_settings()}
+    # A stored value or a profile's entry may win over the line.
+    if is_store_first or resolver.manifest.has_selected_profile:
+        return known
+    return known - lines.list_independent()  # no need to unlock a secret that is replaced anyway
+
+
+def _list_stored(resolver: Resolver, outcomes: dict[str, ValueOutcome]) -> list[str]:
+    declared = resolver.manifest.declarations
+    return [name for name, outcome in outcomes.items() if name in declared and resolver.dotenv.is_stored(outcome)]
+
+
+def _read_replaced(
+    resolver: Resolver,
+    lines: LibraryLines,
+    names: Sequence[str],
+    outcomes: dict[str, ValueOutcome],
+    unreadable: set[str],
+) -> Flow[dict[str, str | None]]:
+    """Return the values that ``lines`` has for any of these variables, with their parts taken from ``outcomes``."""
+    replaced = [name for name in lines.names if name in names]
+    others: dict[str, str | None] = {**resolver.environment, **dict.fromkeys(unreadable)}
+    others |= _reveal_parts(outcomes, lines.collect_parts(replaced))
+    return (yield from lines.read_values(replaced, others))
 
 
 def _list_unreadable(resolver: Resolver, names: set[str]) -> set[str]:

@@ -65,19 +65,19 @@ class ProfileOverrides:
         is_out_of_reach = is_member or TURBO in layout.table.loaders
         in_node = _list_node_loaders(layout, is_out_of_reach=is_out_of_reach)
 
-        wanted = {name: value for name, value in values.items() if name not in fixed}
-        yielding = set(wanted)
+        # A variable is served only if none of the files gives it another value.
+        yielding = {name for name in values if name not in fixed}
         shown = set(values)
         for file in layout.base_files:
-            # A variable is served only if none of the files gives it another value.
             differing = {name: values[name] for name in select_differing(layout, file, values)}
-            shown -= differing.keys() - (self._show_to_node(layout, file, differing) if in_node else ())
-            contested = {name: value for name, value in differing.items() if name in wanted}
-            yielding -= differing.keys() - (yield from self._fill_lines(layout, file, contested, is_out_of_reach))
+            shown_here = self._show_to_node(layout, file, differing) if in_node else ()
+            shown -= differing.keys() - shown_here
 
-        with_line = {name for file in layout.base_files for name, line in file.lines.items() if line.form == "value"}
-        served = {loader.name: yielding & with_line for loader in LOADERS.values() if loader.expands_defaults}
-        return served | {loader.name: shown & with_line for loader in in_node}
+            contested = {name: value for name, value in differing.items() if name not in fixed}
+            filled = yield from self._fill_lines(layout, file, contested, is_out_of_reach)
+            yielding -= differing.keys() - filled
+
+        return _group_by_loader(layout, yielding, shown, in_node)
 
     def _fill_lines(
         self, layout: DotenvLayout, file: DotenvFile, values: Mapping[str, str], is_out_of_reach: bool
@@ -215,6 +215,20 @@ class ProfileOverrides:
         self.variables[COMPOSE_VARIABLE] = json.dumps(wanted)
         self.variables[COMPOSE_SHIMS_VARIABLE] = folder
         return True
+
+
+def _group_by_loader(
+    layout: DotenvLayout, yielding: set[str], shown: set[str], in_node: Collection[DotenvLoader]
+) -> ServedNames:
+    """Return the variables whose lines give each loader the profile's value.
+
+    Args:
+        yielding: those whose lines yield, which serves any loader that expands defaults.
+        shown: those that the preload shows to the loaders ``in_node``.
+    """
+    with_line = {name for file in layout.base_files for name, line in file.lines.items() if line.form == "value"}
+    served = {loader.name: yielding & with_line for loader in LOADERS.values() if loader.expands_defaults}
+    return served | {loader.name: shown & with_line for loader in in_node}
 
 
 def _list_node_loaders(layout: DotenvLayout, *, is_out_of_reach: bool) -> list[DotenvLoader]:
