@@ -117,18 +117,15 @@ class _ComposeProject:
         """Return those of the variables that a service would take from a base file, or go without."""
         paths = [path for service in definitions for path in self._list_env_files(service)]
         own = {name for service in definitions for name in service.list_variables()}
-
-        # An inner `fw run` may have withheld a value.
-        names = [name for name, carrier in values.carriers.items() if carrier in self._variables]
         if set(paths).isdisjoint(values.paths):
-            # A service that lists secrets may load its own copy of the file for the rest.
-            lists_secrets = not own.isdisjoint(values.declared)
-            if not lists_secrets or not any(has_own_copy(service, values.paths) for service in definitions):
+            if not _may_load_own_copy(definitions, own, values):
                 return []
             own.update(values.declared)
-
         own |= self._list_kept_lines(definitions, paths, values.paths)
-        return [name for name in names if name not in own]
+
+        # An inner `fw run` may have withheld a value.
+        available = [name for name, carrier in values.carriers.items() if carrier in self._variables]
+        return [name for name in available if name not in own]
 
     def _list_kept_lines(
         self, definitions: Sequence[ComposeService], paths: Sequence[str], base_paths: Sequence[str]
@@ -149,6 +146,13 @@ class _ComposeProject:
             if "$" in path:
                 raise UncertainError
             yield identify_path(os.path.join(service.folder, path))
+
+
+def _may_load_own_copy(definitions: Sequence[ComposeService], listed: set[str], values: ContainerValues) -> bool:
+    """Whether a service has secrets among its ``listed`` variables, and its own copy of a file for the rest."""
+    if listed.isdisjoint(values.declared):
+        return False
+    return any(has_own_copy(service, values.paths) for service in definitions)
 
 
 def _find_default_files(folder: str) -> list[str]:

@@ -190,18 +190,31 @@ class FileReaders:
         layout = self._layout
         request = self._request
         paths = self._container_scripts[loader.is_compose]
-        is_for_shell = not request.argv and not request.is_for_run
-        if not paths and not is_for_shell and not (request.is_dry_run and has_unreadable_file(layout)):
+        if not paths and not self._may_start_unseen_container():
             return None
         if loader.is_env_file and is_passed_by_compose(layout, name, request.argv, request.environment):
             return None
 
         scripts = [path for path in paths if path != _THE_COMMAND]
         title = f"{loader.title}, started by {_join_paths(scripts)}," if scripts else loader.title
-        advice = self._advise_on_compose() if loader.is_env_file else self._advise_export()
-        if loader.is_env_file and (bypassing := [path for path in paths if may_bypass_path(self._scripts[path])]):
-            advice = f"in {_join_paths(bypassing)}, start Compose through the inherited PATH, without sudo"
+        advice = self._advise_on_container(loader, paths)
         return FileReader(loader, title, self._advise_default(name, value) or advice, paths, self._may_load_profile)
+
+    def _may_start_unseen_container(self) -> bool:
+        """Whether to reckon with a container although neither the command nor a script shows one."""
+        request = self._request
+        # A shell gets the variables for whatever the user types next.
+        if not request.argv and not request.is_for_run:
+            return True
+        return request.is_dry_run and has_unreadable_file(self._layout)
+
+    def _advise_on_container(self, loader: DotenvLoader, paths: Sequence[str]) -> str:
+        if not loader.is_env_file:
+            return self._advise_export()
+        # Such a script misses the shim that gives Compose the profile's values.
+        if bypassing := [path for path in paths if may_bypass_path(self._scripts[path])]:
+            return f"in {_join_paths(bypassing)}, start Compose through the inherited PATH, without sudo"
+        return self._advise_on_compose()
 
     @cached_property
     def _container_scripts(self) -> Mapping[bool, tuple[str, ...]]:
@@ -256,18 +269,29 @@ class FileReaders:
         layout = self._layout
         own_file = layout.find_primary_file(name)
         is_stored = own_file is None or own_file.lines[name].refers_to_store or layout.is_overridden_by_entry(name)
+
         if loader.is_make:
             return "start it as `fw run -- make`, and leave the variable to that file in the makefile"
-        if loader.is_procfile_runner and own_file is not None and not is_stored:
+        if loader.is_procfile_runner:
+            if own_file is None or is_stored:
+                return self._advise_export()
             return f"give it both files, as in `-e .env,{make_relative_path(own_file.path, get_current_directory())}`"
-        if loader.is_tool or loader.is_procfile_runner or (is_stored and not loader.overrides):
+        # The user cannot change how a tool calls its loader.
+        if loader.is_tool:
             return self._advise_export()
-        if loader.runtime is None:
-            return "have Viper prefer the environment with `AutomaticEnv()`, and give each variable a line"
+        if is_stored and not loader.overrides:
+            return self._advise_export()
+        return _advise_on_call(loader)
 
-        ordinary, merged = _ORDINARY_USES[loader.runtime]
-        change = "remove the `override` option" if loader.overrides else f"use `{merged}`"
-        return f'{change}; then replace "{loader.name}" with "{ordinary}" in factorywager.toml'
+
+def _advise_on_call(loader: DotenvLoader) -> str:
+    """Say how the app's code can make its loader prefer the environment."""
+    if loader.runtime is None:
+        return "have Viper prefer the environment with `AutomaticEnv()`, and give each variable a line"
+
+    ordinary, merged = _ORDINARY_USES[loader.runtime]
+    change = "remove the `override` option" if loader.overrides else f"use `{merged}`"
+    return f'{change}; then replace "{loader.name}" with "{ordinary}" in factorywager.toml'
 
 
 def _join_paths(paths: Sequence[str]) -> str:

@@ -73,19 +73,22 @@ def list_retired(resolver: Resolver, layout: DotenvLayout, files: Sequence[Doten
     lines = [line for file in files for line in file.lines.values()]
     linked = [line.name for line in lines if line.refers_to_store]
 
-    # `PASSWORD=changeme` in a copy of the example does not count as a value.
-    samples = []
-    for file in filter(is_fresh, files):
-        samples += [line for line in file.lines.values() if is_sample(layout, line)]
-    assigned = {line.name for line in lines if line not in samples}
-
     # `URL=db://app:${PASSWORD}@host` relies on the stored PASSWORD if no line has a value for that.
+    assigned = _collect_assigned(layout, files)
     unassigned_parts = []
     for line in lines:
         unassigned_parts += [part for part in list_used_variables(line.text) if part not in assigned]
 
     candidates = dict.fromkeys([*linked, *unassigned_parts])
     return select_retired(resolver.project, candidates)
+
+
+def _collect_assigned(layout: DotenvLayout, files: Sequence[DotenvFile]) -> set[str]:
+    """Return the variables that have a line. ``PASSWORD=changeme`` in a copy of the example does not count."""
+    samples = []
+    for file in filter(is_fresh, files):
+        samples += [line for line in file.lines.values() if is_sample(layout, line)]
+    return {line.name for file in files for line in file.lines.values() if line not in samples}
 
 
 def describe_retired_plaintext(resolver: Resolver, layout: DotenvLayout) -> dict[tuple[str, str], VariableWarning]:

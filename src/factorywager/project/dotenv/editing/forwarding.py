@@ -13,7 +13,7 @@ from factorywager.project.dotenv.settings import is_left_to_loader, is_restricte
 from .linking import plan_edit
 
 if TYPE_CHECKING:
-    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.manifest_file import ManifestChange
 
 
@@ -23,11 +23,19 @@ def plan_forwarding(layout: DotenvLayout) -> tuple[ManifestChange, list[str]] | 
     if base is None or not can_forward_variables(layout):
         return None
 
-    written = [name for file in layout.selected for name, line in file.lines.items() if line.form == "value"]
-    names = [name for name in dict.fromkeys(written) if name not in base.lines and _is_set_by_run(layout, name)]
+    names = _list_unforwarded(layout, base)
+    if not names:
+        return None
+
     lines = "".join(f"{name}=${{{name}}}\n" for name in names).encode()
-    change = plan_edit(base, lambda raw: raw.removesuffix(b"\n") + b"\n" + lines) if names else None
+    change = plan_edit(base, lambda raw: raw.removesuffix(b"\n") + b"\n" + lines)
     return None if change is None else (change, names)
+
+
+def _list_unforwarded(layout: DotenvLayout, base: DotenvFile) -> list[str]:
+    """Return the settings in the selected profiles' files that `fw run` sets, and that have no line in ``base``."""
+    written = [name for file in layout.selected for name, line in file.lines.items() if line.form == "value"]
+    return [name for name in dict.fromkeys(written) if name not in base.lines and _is_set_by_run(layout, name)]
 
 
 def _is_set_by_run(layout: DotenvLayout, name: str) -> bool:
