@@ -112,16 +112,21 @@ class RepositorySurvey(Survey):
         """The dotenv files of other packages that a folder's app loads, itself or through a workspace's library."""
         if folder == self.top:
             return []
-        libraries = list_libraries(folder, self._package_folders)
-        paths: set[str] = set()
-        for uses in self._uses.values():
-            for _, use in uses:
-                is_own = is_within(use.evidence, folder)
-                if use.loader and (is_own or any(loads_own_file(self, use, library) for library in libraries)):
-                    paths.update(path for pattern in use.paths for path in self._expand_pattern(pattern))
+        paths = self._collect_loaded_paths(folder)
         # The files of the folders above belong to the app's own project.
         related = [path for path in paths if is_within(path, folder) or is_within(folder, os.path.dirname(path))]
         return sorted(path for path in paths.difference(related) if is_within(path, self.top) and not is_example(path))
+
+    def _collect_loaded_paths(self, folder: str) -> set[str]:
+        """The files that a folder's app loads, itself or through a workspace's library."""
+        libraries = list_libraries(folder, self._package_folders)
+        loads = [use for uses in self._uses.values() for _, use in uses if use.loader]
+
+        paths: set[str] = set()
+        for use in loads:
+            if is_within(use.evidence, folder) or any(loads_own_file(self, use, library) for library in libraries):
+                paths.update(path for pattern in use.paths for path in self._expand_pattern(pattern))
+        return paths
 
     def _expand_pattern(self, pattern: str) -> list[str]:
         """A file that is named counts even if it is missing, because it may be imported later."""
@@ -264,12 +269,18 @@ class RepositorySurvey(Survey):
         places += [use.evidence for use in self._find_uses(path) if use.caveat == OTHER_PROGRAM]
         places += [start.evidence for start in self.find_broken_starts(path) if not start.needs_loader]
         places += [mention.path for mention in self.find_exports(path)]
+        places += self._list_unexpanding_scripts(path)
+        return next(iter(places), None)
 
+    def _list_unexpanding_scripts(self, path: str) -> list[str]:
+        """The files that read this one as text. A shell that only sources it expands the default."""
+        places = []
         for mention in self.find_text_readers(path, has_references=True):
-            line = "".join(self.read_text(mention.path).split("\n")[mention.line - 1 : mention.line])
+            lines = self.read_text(mention.path).split("\n")
+            line = "".join(lines[mention.line - 1 : mention.line])
             if not mention.line or not only_sources(line, path):
                 places.append(mention.path)
-        return next(iter(places), None)
+        return places
 
     def find_exports(self, path: str) -> list[DotenvMention]:
         """The lines that pass this file, or a part of it, to the shell's ``export`` or to ``env``."""

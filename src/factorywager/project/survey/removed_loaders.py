@@ -29,12 +29,20 @@ def list_removed_loaders(table: DotenvTable, survey: RepositorySurvey) -> list[s
     # A reader that is not understood may be the one that the manifest means.
     if UNKNOWN in in_use or survey.is_partial:
         return []
-    in_use |= {LOADERS[name].earlier_name for name in in_use if name in LOADERS}
 
-    comments = _read_manifest_comments(table.directory)
-    unseen = [name for name in table.loaders if name in LOADERS and name not in in_use and name not in comments]
+    unseen = _list_unseen_loaders(table, in_use)
+    if not unseen:
+        return []
     # The library reads the lines as the loader did that it replaces.
-    return [] if not unseen or any(map(survey.is_loaded_by_library, paths)) else unseen
+    return [] if any(map(survey.is_loaded_by_library, paths)) else unseen
+
+
+def _list_unseen_loaders(table: DotenvTable, in_use: set[str]) -> list[str]:
+    """Return the known loaders of a table that are neither in use nor named in a comment of its manifest."""
+    # An older version may have recorded a loader under another name.
+    seen = in_use | {LOADERS[name].earlier_name for name in in_use if name in LOADERS}
+    comments = _read_manifest_comments(table.directory)
+    return [name for name in table.loaders if name in LOADERS and name not in seen and name not in comments]
 
 
 def is_sign_nearby(nearby: NearbySurvey, top: str, signs: Sequence[str]) -> bool:

@@ -199,14 +199,18 @@ def list_missing_passes(root: TurboConfig) -> list[TurboEntry]:
         return []
 
     tasks = [(root.tasks_key, task) for task in root.list_tasks()]
-    unserved = [
-        task for task in tasks if not any(root.lists(PASSED_PATTERN, *task, key) for key in ("env", "passThroughEnv"))
-    ]
+    unserved = [task for task in tasks if not _lists_references(root, task)]
+
     # In version 1, such a list is what turns strict mode on, so none must be added.
     if root.tasks_key == "pipeline" and root.get(*passed_keys) is None:
         lists = [(*task, "passThroughEnv") for task in unserved]
         return [TurboEntry(root.path, keys, PASSED_PATTERN) for keys in lists if root.get(*keys) is not None]
     return [TurboEntry(root.path, passed_keys, PASSED_PATTERN)] if unserved else []
+
+
+def _lists_references(root: TurboConfig, task: tuple[str, str]) -> bool:
+    """Whether the task with these keys has the variables of references in a list of its own."""
+    return root.lists(PASSED_PATTERN, *task, "env") or root.lists(PASSED_PATTERN, *task, "passThroughEnv")
 
 
 def drops_references(root_folder: str) -> bool | None:

@@ -25,6 +25,7 @@ _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`""
 _PASSED_TO_ALL: Final = ("NEXT_*", "VERCEL_*")  # docs/config/run.md of vite-plus
 _CACHED_CALL: Final = r"\b(?:vp run|vpr)(?: -\S+)* --cache(?: -\S+)* (\w\S*)"
 _WITHOUT_TASKS: Final = r"(?:vite|vitest|vp (?:dev|build|preview|test|lint|fmt|check))\b"
+_OWN_IMPORT: Final = r"""["'](?:\.\.?/|@/|~/|#)"""
 _REMEDY: Final = "set `cache: false` or remove `--cache` there, or list it and `FW_*` in the task's `cache.env`"
 _FACT: Final = "a task that Vite+ caches ({evidence}) gets only the variables that it lists"
 _UNLISTED: Final = Caveat(f"{_FACT}; {_REMEDY}", loss=f"{_FACT}; {_REMEDY}, and import again")
@@ -130,17 +131,28 @@ def _may_run(survey: Survey, task: _Task, use: LoaderUse) -> bool:
     is_nearby = survey.find_project(os.path.dirname(use.evidence)) == survey.find_project(task.folder)
     if use.loader in ("", "vite") or not is_nearby:
         return False
-    words = task.command.split()
-    if use.evidence.rpartition(".")[2] not in LANGUAGES:
-        return use.tool is not None and use.tool.title.lower().removesuffix(".js") in words
-    if not any(map(find_runtime, words)) and "vp test" not in task.command:
-        return False
 
-    # A script that imports none of the project's files calls only its own loader.
-    scripts = [path for path in join_paths(task.folder, words) if path.rpartition(".")[2] in LANGUAGES]
+    # A loader that no code shows is a framework's, which the command has to name.
+    words = task.command.split()
+    if not _is_code(use.evidence):
+        return use.tool is not None and use.tool.title.lower().removesuffix(".js") in words
+
+    runs_code = any(map(find_runtime, words)) or "vp test" in task.command
+    if not runs_code:
+        return False
+    scripts = list(filter(_is_code, join_paths(task.folder, words)))
+    is_self_contained = _stand_alone(survey, scripts)
+    return use.evidence in scripts or not is_self_contained
+
+
+def _is_code(path: str) -> bool:
+    return path.rpartition(".")[2] in LANGUAGES
+
+
+def _stand_alone(survey: Survey, scripts: Sequence[str]) -> bool:
+    """Whether there are scripts, and none imports a file of the project. They then call only their own loaders."""
     texts = map(survey.read_text, scripts)
-    stands_alone = bool(scripts) and all(text and not re.search(r"""["'](?:\.\.?/|@/|~/|#)""", text) for text in texts)
-    return use.evidence in scripts or not stands_alone
+    return bool(scripts) and all(text and not re.search(_OWN_IMPORT, text) for text in texts)
 
 
 def _list_caveats(survey: Survey, task: _Task, use: LoaderUse) -> Iterator[LoaderUse]:

@@ -52,15 +52,32 @@ def _list_certain_commands(text: str, file: str) -> Iterator[ShellCommand]:
         code = " ".join(word.text for word in command.list_arguments())
         tests_file = re.fullmatch(_FILE_TEST, code) is not None and names_file(code, file)
         _follow_blocks(blocks, command, tests_file=tests_file)
-        if re.match(_MAY_END_SCRIPT, code) or (re.match(r"(?:cd|pushd) ", code) and "dirname" not in code):
+        if _may_leave(code):
             return
         if not is_chained and not any(blocks):
             yield command
 
-        is_harmless = (tests_file or re.fullmatch(_HARMLESS_BEFORE_AND, code)) and not is_chained
         if command.words or command.separator != "\n":  # a chain may go on in the next line
-            is_chained = command.separator == "||" or (command.separator == "&&" and not is_harmless)
+            is_chained = _conditions_next(code, command.separator, tests_file=tests_file, is_chained=is_chained)
         _follow_subshells(blocks, command.separator)
+
+
+def _may_leave(code: str) -> bool:
+    """Whether a command may end the script, or go to a folder in which the file's name means another file."""
+    if re.match(_MAY_END_SCRIPT, code):
+        return True
+    # `cd "$(dirname "$0")"` goes to the script's own folder.
+    return re.match(r"(?:cd|pushd) ", code) is not None and "dirname" not in code
+
+
+def _conditions_next(code: str, separator: str, *, tests_file: bool, is_chained: bool) -> bool:
+    """Whether the next command runs only under a condition, other than that the file exists."""
+    if separator != "&&":
+        return separator == "||"
+    # The condition of this command holds for the next one too.
+    if is_chained:
+        return True
+    return not tests_file and not re.fullmatch(_HARMLESS_BEFORE_AND, code)
 
 
 def _follow_subshells(blocks: list[str], separator: str) -> None:

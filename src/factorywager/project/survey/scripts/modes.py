@@ -41,16 +41,24 @@ def find_modes(
         tables: those of all the dotenv files whose secrets the command gets, if they are known.
     """
     modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
-    short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
+
+    short_words = _shorten_words(argv)
     scripts = list_scripts(short_words, directory, with_hooks=False)
     text = " ".join(map(_remove_false_signs, [*short_words, *scripts]))
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
+
     if has_test_word(text) or short_words[:2] == ["npm", "t"]:
         modes.append(TEST)
     elif "task" in text or "just" in text:  # else nothing need be imported
         modes += _find_task_modes(argv, directory, tables)
     return normalize_modes(modes)
+
+
+def _shorten_words(argv: Sequence[str]) -> list[str]:
+    """Return a command without its arguments of several lines, and without the folders of absolute paths."""
+    one_line_words = [word for word in argv if "\n" not in word]
+    return [os.path.basename(word) if os.path.isabs(word) else word for word in one_line_words]
 
 
 def list_scripts(argv: Sequence[str], directory: str, *, with_hooks: bool) -> list[str]:

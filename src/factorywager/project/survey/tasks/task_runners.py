@@ -100,16 +100,31 @@ def _read_file(runner: str, path: str) -> list[Task]:
 
 def _select_tasks(runner: str, arguments: str, tasks: Sequence[Task]) -> list[Task]:
     """Return the tasks that a call's arguments name, or else the default one."""
-    words = re.findall(r"""[^\s'"]+""", re.sub(_TEMPLATE, "*", re.sub(_LOCATION[runner], "", arguments)))
+    words = _split_arguments(runner, arguments)
     if "--list" in words or "-l" in words:
         return []
+
     names = [word for word in words if not word.startswith("-") and "=" not in word]
+    # The default of just is its first recipe, and that of Task is called `default`.
     if not names and runner == "just":
         return list(tasks[:1])
     selected = [task for task in tasks if any(map(task.has_name, names or ["default"]))]
 
-    # `test:{{.SUITE}}` may be any of the tests. A guess at other tasks would take the secret from the one that runs.
-    for pattern in names:
-        if "*" in pattern and pattern != "*":
-            selected += [task for task in tasks if is_test_task(task) and fnmatchcase(task.names[0], pattern)]
+    for name in names:
+        selected += _guess_tests(name, tasks)
     return selected
+
+
+def _split_arguments(runner: str, arguments: str) -> list[str]:
+    """Return a call's words, without the option that locates the file, and with ``*`` for each template."""
+    without_location = re.sub(_LOCATION[runner], "", arguments)
+    with_wildcards = re.sub(_TEMPLATE, "*", without_location)
+    return re.findall(r"""[^\s'"]+""", with_wildcards)
+
+
+def _guess_tests(pattern: str, tasks: Sequence[Task]) -> list[Task]:
+    """Return the tests that a name such as ``test:{{.SUITE}}`` may stand for."""
+    if "*" not in pattern or pattern == "*":
+        return []
+    # A guess at other tasks would take the secret from the one that runs.
+    return [task for task in tasks if is_test_task(task) and fnmatchcase(task.names[0], pattern)]
