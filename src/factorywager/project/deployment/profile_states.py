@@ -154,17 +154,13 @@ class ProfileSurvey:
         return states
 
     def _find_state(self, resolver: Resolver, names: Collection[str], kind: type[CloneResolver]) -> Flow[ProfileState]:
+        wanted = set(names)
         with warnings.catch_warnings(action="ignore"):  # they would be about a start that does not happen
-            clone = yield from kind.open_clone(resolver, self._files)
-            if clone is not None and (yield from _is_only_pushed(resolver, clone)):
-                clone = None
-            wanted = set(names)
-            shared_names = [] if clone is None else [name for name in clone.list_shared_variables() if name in wanted]
-            shared = {} if clone is None else (yield from self._predict(clone, shared_names))
+            clone = yield from self._open_clone(resolver, kind)
+            shared, settled = yield from self._predict_shared(clone, wanted)
 
             here = ListingResolver.derive(resolver, resolver.project, resolver.operations)
             here.dotenv.reuse_files(resolver.dotenv)
-            settled = {name for name in shared if clone and _has_own_entry(clone, shared[name])}
             own = yield from self._predict(here, [name for name in names if name not in settled])
             is_closed = clone is not None and (yield from _is_outsider(clone))
 
@@ -174,8 +170,26 @@ class ProfileSurvey:
                 variables[name] = _describe_outcome(own[name])
             else:
                 variables[name] = _compare(here, own[name], clone, shared[name])
+
         unpushable = [name for name in shared if not _reads_both(resolver.manifest, name)]
         return ProfileState(resolver, variables, bool(shared), is_closed, unpushable)
+
+    def _open_clone(self, resolver: Resolver, kind: type[CloneResolver]) -> Flow[CloneResolver | None]:
+        """Return the resolver of a fresh clone; ``None`` if this computer decides for the whole profile."""
+        clone = yield from kind.open_clone(resolver, self._files)
+        if clone is None or (yield from _is_only_pushed(resolver, clone)):
+            return None
+        return clone
+
+    def _predict_shared(
+        self, clone: CloneResolver | None, wanted: Collection[str]
+    ) -> Flow[tuple[dict[str, ValueOutcome], set[str]]]:
+        """Return a clone's outcomes of the shared variables, and those for which `_has_own_entry` holds."""
+        if clone is None:
+            return {}, set()
+        names = [name for name in clone.list_shared_variables() if name in wanted]
+        outcomes = yield from self._predict(clone, names)
+        return outcomes, {name for name, outcome in outcomes.items() if _has_own_entry(clone, outcome)}
 
     def _predict(self, resolver: ListingResolver | CloneResolver, names: list[str]) -> Flow[dict[str, ValueOutcome]]:
         """Return outcomes whose values are wiped."""

@@ -36,10 +36,15 @@ def apply_required_lists(
         deployments = list_imported_deployments(by_variable[name]) if name in by_variable else []
         if deployments and DEFAULT_PROFILE in listed:
             narrowed.append(name)
-        if any(profile in deployments for profile in active):
-            listed = [profile for profile in listed if profile != DEFAULT_PROFILE]
-        table["required"] = any(profile in listed for profile in active)
+        table["required"] = _is_required(listed, active, deployments)
     return narrowed
+
+
+def _is_required(listed: Sequence[str], active: Sequence[str], deployments: Sequence[str]) -> bool:
+    # In plaintext, a deployment with a file of its own had none of development's values.
+    if any(profile in deployments for profile in active):
+        listed = [profile for profile in listed if profile != DEFAULT_PROFILE]
+    return any(profile in listed for profile in active)
 
 
 def is_required_explicitly(manifest: Manifest, name: str) -> bool:

@@ -75,20 +75,26 @@ def is_own_project(project: Project) -> bool:
 
 
 def _matches_records(project: Project, records: dict[str, set[str]]) -> bool:
-    """An import records only the folders with secrets. The service of an app begins with that of its monorepo."""
+    """Whether a project names only services on record, given those by folder."""
     top, *apps = project.manifest.document["services"]
-    recorded = set().union(*records.values())
-    below = (
-        service for folder in records if is_within(os.path.dirname(folder), project.root) for service in records[folder]
-    )
     if project.directory in records and project.manifest.service not in records[project.directory]:
         return False
-    if top not in recorded and not any(service.startswith(f"{top}.") for service in below):
+
+    # An import records only the folders with secrets, so an app's record may stand for its monorepo.
+    recorded = set().union(*records.values())
+    if top not in recorded and not _has_recorded_app(project.root, top, records):
         return False
+
     unknown = {service for service in apps if service not in recorded and not service.startswith(f"{top}.")}
     if unknown and not unknown <= list_former_services(project.root):
         return False
     return not ServiceGuard(project, allowed=lambda: False).list_foreign_services()
+
+
+def _has_recorded_app(root: str, top: str, records: dict[str, set[str]]) -> bool:
+    """Whether a folder below a monorepo's root is on record with a service that begins with the monorepo's."""
+    below = (folder for folder in records if is_within(os.path.dirname(folder), root))
+    return any(service.startswith(f"{top}.") for folder in below for service in records[folder])
 
 
 def list_former_services(root: str) -> set[str]:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from factorywager.stores.team.file import STORE
 
-from .copies import TeamCopies
+from .copies import EntryPair, TeamCopies
 from .file import TeamFileIndex
 from .sharing import find_withheld
 
@@ -71,19 +71,29 @@ def _judge_absent(
     # Without an entry, a place is one that could not be read, as by somebody outside a restricted profile.
     unknown = {place.variable for place in places if place.error is not None}
     shared = {(place.variable, place.ref.service) for place in places if place.ref and _is_in(place, STORE)}
-    own = {place.ref: place for place in places if place.ref and place.is_used and _is_in(place, copies.own.name)}
 
     states: dict[Ref, ShareState] = {}
-    for ref, place in own.items():
+    for ref, place in _index_used(places, copies.own.name).items():
         pair = copies.find_pair(ref, in_team=False)
-        if place.variable in unknown or (pair is not None and (place.variable, pair.team.service) in shared):
+        if place.variable in unknown:
             continue
-        if pair is None or place.is_protected:
-            states[ref] = "personal"
-        else:
-            states[ref] = "outdated" if pair.team in deleted else "not shared"
-
+        if pair is not None and (place.variable, pair.team.service) in shared:
+            continue
+        states[ref] = _judge_entry(place, pair, deleted)
     return states
+
+
+def _index_used(places: Sequence[ValueLocation], store: str) -> dict[Ref, ValueLocation]:
+    """Return the places of the entries in a store that the project uses, by entry."""
+    return {place.ref: place for place in places if place.ref and place.is_used and _is_in(place, store)}
+
+
+def _judge_entry(place: ValueLocation, pair: EntryPair | None, deleted: Collection[Ref]) -> ShareState:
+    """Return the state of one of the user's entries that the team lacks."""
+    # Without a pair, the entry is not the project's, or its variable is not shared.
+    if pair is None or place.is_protected:
+        return "personal"
+    return "outdated" if pair.team in deleted else "not shared"
 
 
 def _is_in(place: ValueLocation, store: str) -> bool:
