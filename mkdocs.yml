@@ -28,7 +28,7 @@ nav:  # docs/site.py adds the pages that are not named here
   - Start:
       - index.md
       - Installation: installation.md
-      - Move a project out of .env: start/project.md
+      - Move a project out of .env: guides/import.md
       - Which value does my app get?: rules.md
       - Concepts: concepts.md
       - From Bun.secrets to Python: bun.md
@@ -38,10 +38,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - Stop using FactoryWager: start/leave.md
   - Guides:
       - Everyday:
-          - Import a project: guides/import.md
           - Run a command with secrets: guides/run.md
           - Start your app without fw run: guides/same-commands.md
-          - Editors and debuggers: guides/editors.md
           - Projects, profiles and worktrees: guides/projects.md
           - Monorepos: guides/monorepos.md
           - Docker and containers: guides/containers.md
@@ -71,7 +69,6 @@ nav:  # docs/site.py adds the pages that are not named here
   - Reference:
       - Command line: reference/cli.md
       - Python API: reference/library.md
-      - Library details: reference/python.md
       - factorywager.toml: reference/manifest.md
       - Environment variables: reference/environment.md
       - Errors: reference/errors.md
@@ -81,8 +78,6 @@ nav:  # docs/site.py adds the pages that are not named here
           - Containers: reference/containers.md
           - Team files: reference/team.md
           - Deploy and CI: reference/deploy.md
-          - Servers and SSH: reference/servers.md
-          - Passwords and terminal UI: reference/passwords.md
           - Backups: reference/backup.md
           - Coding agents: reference/agents.md
           - Install sandbox: reference/sandbox.md
@@ -90,11 +85,8 @@ nav:  # docs/site.py adds the pages that are not named here
           - Scanning: reference/scanning.md
           - Rotation: reference/rotation.md
           - Lease issuers: reference/leases.md
-          - Audit log: reference/audit.md
-          - Migration: reference/migrate.md
           - Credential helpers: reference/integrate.md
           - Sync: reference/sync.md
-          - Database TLS: reference/database-tls.md
           - File formats: reference/formats.md
       - Stores:
           - stores/index.md
@@ -115,3 +107,4 @@ nav:  # docs/site.py adds the pages that are not named here
       - Maintaining: MAINTAINING.md
       - Architecture: ARCHITECTURE.md
       - Stored formats: STORED-FORMATS.md
+      - Security review: SECURITY-REVIEW.md

@@ -1,6 +1,6 @@
 """Build the documentation site in `build/site`: ``python docs/site.py``.
 
-Zensical reads one folder, but the README and five other pages are at the repository's root. So this script copies all
+Zensical reads one folder, but the README and some other pages are at the repository's root. So this script copies all
 pages to a temporary folder, adjusts their links, and builds that.
 """
 
@@ -26,6 +26,7 @@ _ROOT_PAGES = (
     "CONTRIBUTING.md",
     "MAINTAINING.md",
     "SECURITY.md",
+    "SECURITY-REVIEW.md",
     "STORED-FORMATS.md",
 )
 _PUBLISHED_SUFFIXES = (".md", ".svg", ".css", ".json")

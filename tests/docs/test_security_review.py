@@ -1,4 +1,4 @@
-"""SECURITY.md names code that exists, and gives its size."""
+"""SECURITY-REVIEW.md names code that exists, and gives its size."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ for package, count in lines.most_common():
 
 
 def test_the_listed_cryptographic_modules_exist() -> None:
-    section = (ROOT / "SECURITY.md").read_text().partition("\n## Cryptography\n")[2]
+    section = (ROOT / "SECURITY-REVIEW.md").read_text().partition("\n## Cryptography\n")[2]
     paths = re.findall(r"`(?!src/)([\w/]+(?:/|\.py))`", section)
     assert len(paths) > 15
     assert [path for path in paths if not (ROOT / "src/factorywager" / path).exists()] == []
@@ -42,10 +42,10 @@ def test_the_listed_cryptographic_modules_exist() -> None:
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.unmeasured
-def test_security_md_lists_the_packages_and_line_counts_that_a_keyring_get_loads(
+def test_the_review_page_lists_the_packages_and_line_counts_that_a_keyring_get_loads(
     request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
-    page = (ROOT / "SECURITY.md").read_text()
+    page = (ROOT / "SECURITY-REVIEW.md").read_text()
     address = enter_bus(request.getfixturevalue).bus.address
     environment = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "DBUS_SESSION_BUS_ADDRESS": address}
     # The first use of the keyring also records it as the default store, which loads more.

@@ -167,7 +167,7 @@ def test_the_examples_of_the_start_hooks_guide_run_as_written(shell: Shell, shop
     (shop / "app.py").write_text("import os\nprint(os.environ['STRIPE_KEY'])\n")
     _import_with_staging(shell, shop)
     _prepare(shell, "python -m venv --without-pip .venv")
-    follow((GUIDES / "same-commands.md").read_text(), shell)
+    follow((GUIDES / "same-commands.md").read_text(), shell, edit=_skip_block)
 
 
 def _append_to_manifest(shop: Path, text: str) -> None:
@@ -221,11 +221,11 @@ def test_the_examples_of_the_monorepos_guide_run_as_written(shell: Shell, shop: 
 
 @pytest.fixture
 def reader(command: CommandLine) -> CommandLine:
-    """A user with Python and Node.js, in a project that has one secret and the files of the editors guide."""
+    """A user with Python and Node.js, in a project that has one secret and the guide's files for VS Code."""
     command.env["PATH"] = _list_programs()
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_KEY]\n')
     command.fw("set API_KEY", stdin="example-key")
-    _write_files((GUIDES / "editors.md").read_text(), command.directory)
+    _write_files((GUIDES / "same-commands.md").read_text(), command.directory)
     return command
 
 
@@ -241,7 +241,7 @@ def test_vs_code_configurations_start_the_app_with_its_secrets(reader: CommandLi
 @contextmanager
 def _start_debuggee(reader: CommandLine, port_in_page: int) -> Iterator[tuple[subprocess.Popen[str], int]]:
     """Start the page's command for this debug port, on a free port instead."""
-    (line,) = re.findall(rf"`fw (run [^`]*:{port_in_page} [^`]*)`", (GUIDES / "editors.md").read_text())
+    (line,) = re.findall(rf"`fw (run [^`]*:{port_in_page} [^`]*)`", (GUIDES / "same-commands.md").read_text())
     (port,) = free_ports(1)
     with subprocess.Popen(
         [sys.executable, "-m", "factorywager", *line.replace(str(port_in_page), str(port)).split()],

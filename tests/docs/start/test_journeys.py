@@ -37,23 +37,21 @@ def test_library_guide_example_stores_and_reuses_a_users_token(machine: Machine,
     _assert_short(text, "python shipit.py deploy")
 
 
-def _follow_project_page(title: str, line: str, shell: Shell, until: str | None = None, status: int = 0) -> None:
-    page = parts("project.md")
-    if title == "Django":  # the page shows the import of this project
-        imported = follow(page[""], shell)
-    else:
-        imported = shell.type("fw import", [Question("[Y/n/choose]: ", "y")]).text
-    assert line in imported
-    follow(page["See what is stored"], shell)  # before the app: under Wine, a server keeps the shell until it closes
-    shown = follow(page[title], shell, until={line: until} if until else {}, statuses={line: status})
+def _import_and_start(line: str, shell: Shell, until: str | None = None, status: int = 0) -> None:
+    """tests/project/test_pages.py compares the guide's output, which is that of another project."""
+    assert f"| `{line}` |" in parts("../guides/import.md")["Start your app"]
+    assert line in shell.type("fw import", [Question("[Y/n/choose]: ", "y")]).text
+    # Under Wine, a server keeps the shell until it closes, so the app comes last.
+    assert "STRIPE_KEY" in shell.type("fw list").text
+
+    shown = follow(f"```sh\n{line}\n```", shell, until={line: until} if until else {}, statuses={line: status})
     assert f"port 3000, key {SECRET}\n" in shown
-    _assert_short(page[""] + page[title], line)
 
 
 @pytest.mark.long
 def test_node_guide_moves_a_projects_secrets_out_of_its_dotenv_file(machine: Machine, tmp_path: Path) -> None:
     projects.node(tmp_path / "ada" / "shop")
-    _follow_project_page("Node", "fw run -- npm start", machine("ada", "shop"))
+    _import_and_start("fw run -- npm start", machine("ada", "shop"))
 
 
 @pytest.mark.long
@@ -63,14 +61,14 @@ def test_django_guide_moves_a_projects_secrets_out_of_its_dotenv_file(
     projects.django(tmp_path / "ada" / "shop")
     line = "fw run -- python manage.py runserver"
     status = int(setting == "powershell")  # it counts Ctrl-C as a failure
-    _follow_project_page("Django", line, machine("ada", "shop"), "Quit the server with", status)
+    _import_and_start(line, machine("ada", "shop"), "Quit the server with", status)
 
 
 @pytest.mark.long
 @pytest.mark.settings("bash", "powershell", "darwin")  # the tests have no Compose for Windows
 def test_docker_compose_guide_moves_a_projects_secrets_out_of_its_dotenv_file(machine: Machine, tmp_path: Path) -> None:
     projects.compose(tmp_path / "ada" / "shop")
-    _follow_project_page("docker compose", "fw run -- docker compose up", machine("ada", "shop"))
+    _import_and_start("fw run -- docker compose up", machine("ada", "shop"))
 
 
 @pytest.mark.long

@@ -157,7 +157,7 @@ def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source:
         except LookupError:
             raise ArgumentValueError(
                 f"{shown} in {source} is not a supported TLS option",
-                hint="fix or remove the option; see docs/reference/database-tls.md for the supported options",
+                hint='fix or remove the option; see "TLS options" in docs/reference/rotation.md',
             ) from None
         except ValueError as error:
             raise ArgumentValueError(f"{shown} in {source} has an unsupported value; use {error}") from None
