@@ -126,7 +126,9 @@ def test_the_examples_of_the_import_guide_run_as_written(shell: Shell, shop: Pat
     require("node")  # the guide shows the offer of its hook
     _create_next_app(shop)
     original = (shop / ".env").read_text()
-    undone, imported = (GUIDES / "import.md").read_text().split("## If it is not a secret")
+    # tests/migration/importing/test_dotenvx.py follows the last section, with the real dotenvx.
+    page, _ = (GUIDES / "import.md").read_text().split("## Switch from dotenvx")
+    undone, imported = page.split("## If it is not a secret")
     follow(undone, shell, edit=_skip_block)
     assert (shop / ".env").read_text() == original
     (shop / ".env.test").write_text("STRIPE_KEY=only-for-tests\n")
