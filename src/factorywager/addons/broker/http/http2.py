@@ -316,21 +316,32 @@ def _build_request_fields(
     Args:
         uncompressed: whether to ask for an uncompressed response, so that values can be masked.
     """
-    # HTTP/2 requires the pseudo-headers first. A path that the broker has changed holds a real value.
-    for field in fields:
-        if field[0] == b":path" and head.target != request.target:
-            yield NeverIndexedHeaderTuple(b":path", head.target.encode())
-        elif field[0].startswith(b":") and field[0] != b":authority":
-            yield field
-    # `_parse_request` has turned :authority into a Host header.
-    for name, value in head.headers:
-        if name.lower() == b"host":
-            yield b":authority", value
+    yield from _build_pseudo_headers(fields, request, head)  # HTTP/2 requires them first
 
     # An unchanged header is sent as the client's own object, which keeps the client's never-indexed mark.
     originals = {field: field for field in fields}
     for name, value in head.headers:
-        if name.lower() != b"host" and not (uncompressed and name in _ENCODING_HEADERS):
-            yield originals.get((name, value)) or NeverIndexedHeaderTuple(name, value)
+        if name.lower() == b"host":  # already sent, as :authority
+            continue
+        if uncompressed and name in _ENCODING_HEADERS:
+            continue
+        yield originals.get((name, value)) or NeverIndexedHeaderTuple(name, value)
+
     if uncompressed and not _is_grpc(fields):
         yield b"accept-encoding", b"identity"
+
+
+def _build_pseudo_headers(
+    fields: Headers, request: ClientRequest, head: AdmittedRequest
+) -> Iterator[tuple[bytes, bytes]]:
+    for field in fields:
+        # A path that the broker has changed holds a real value.
+        if field[0] == b":path" and head.target != request.target:
+            yield NeverIndexedHeaderTuple(b":path", head.target.encode())
+        elif field[0].startswith(b":") and field[0] != b":authority":
+            yield field
+
+    # `_parse_request` has turned :authority into a Host header.
+    for name, value in head.headers:
+        if name.lower() == b"host":
+            yield b":authority", value

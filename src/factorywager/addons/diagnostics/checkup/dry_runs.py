@@ -185,17 +185,12 @@ class FixPlanner:
     def _preview_import(self, batch: ImportBatch, exposed: Collection[str], options: tuple[str, ...]) -> FixPreview:
         """Return what an import does about the exposed variables. ``options`` selects a separate service, if any."""
         moves = any(move.is_new and move.found.key in exposed for plan in batch.plans for move in plan.moves)
-
-        reasons = []
-        for plan in batch.plans:
-            for skipped in plan.skipped:
-                if skipped.name in exposed and skipped.secret_reason:
-                    reasons.append(f"`fw import` leaves {skipped.name}: {skipped.skip_reason}.")
-        notes = tuple(dict.fromkeys(reasons))
+        notes = _describe_skipped(batch, exposed)
 
         # An import into a separate service does not touch the protected entries of the usual one.
         if options:
             return FixPreview(moves, notes, options)
+
         variables = {Ref(job.service, value.name): value.found.key for job in batch.jobs for value in job.chosen}
         protected = tuple(variable for ref, variable in variables.items() if ref in self._protected)
         return FixPreview(moves, notes, protected=protected)
@@ -246,6 +241,16 @@ def slugify_path(path: str) -> str:
 
 def _list_entries(jobs: Iterable[MigrationJob]) -> dict[Ref, str]:
     return {Ref(job.service, value.name): value.found.value for job in jobs for value in job.chosen}
+
+
+def _describe_skipped(batch: ImportBatch, exposed: Collection[str]) -> tuple[str, ...]:
+    """Return a note for each exposed secret that an import leaves in its file."""
+    notes = []
+    for plan in batch.plans:
+        for skipped in plan.skipped:
+            if skipped.name in exposed and skipped.secret_reason:
+                notes.append(f"`fw import` leaves {skipped.name}: {skipped.skip_reason}.")
+    return tuple(dict.fromkeys(notes))
 
 
 def _list_exposed_names(source: CredentialFile, raw: bytes) -> list[str]:

@@ -194,8 +194,10 @@ def _map_declarations(session: Session, services: Collection[str]) -> dict[Ref, 
 def _read_candidates(session: Session, refs: Collection[Ref]) -> tuple[dict[Ref, str | None], dict[Ref, str | None]]:
     """Return the values that a rotation in the session's store can change, and the other store's that it cannot."""
     stored = _read_texts(session, session.operations, refs)
-    stores = None if get_team_copy_updater(session) is None else session.get_cached(TeamStores)
-    if stores is None or stores.own is None:
+    if get_team_copy_updater(session) is None:
+        return stored, {}
+    stores = session.get_cached(TeamStores)
+    if stores.own is None:
         return stored, {}
 
     # Changing the team's entry must not share one that only the user has.
@@ -205,10 +207,12 @@ def _read_candidates(session: Session, refs: Collection[Ref]) -> tuple[dict[Ref,
 
     # `TeamMirror` first copies the team's value if the user has none, or an outdated one.
     shared = _read_other_store(session, stores.team, refs)
-    differing = [ref for ref in stored if shared.get(ref, stored[ref]) != stored[ref]]
+    differing = [ref for ref in stored if ref in shared and shared[ref] != stored[ref]]
     outdated = find_outdated_copies(session, differing)
-    used = shared | {ref: text for ref, text in stored.items() if ref not in outdated}
-    return used, {ref: shared[ref] for ref in differing if ref not in outdated}
+
+    up_to_date = {ref: text for ref, text in stored.items() if ref not in outdated}
+    unreached = {ref: shared[ref] for ref in differing if ref not in outdated}
+    return shared | up_to_date, unreached
 
 
 def _report_unreached(session: Session, task: RotationTask, ref: Ref) -> None:

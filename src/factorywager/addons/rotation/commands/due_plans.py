@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from factorywager.cli.session import Session
     from factorywager.operations.leaks import Leak
+    from factorywager.project.manifest.compiled import Manifest
     from factorywager.project.resolver import Resolver
 
 
@@ -70,14 +71,22 @@ def _plan_folder(
 ) -> list[ScheduledRotation]:
     manifest = resolver.manifest
     plans = session.run(plan_rotations(resolver, lambda: Trust().is_allowed(resolver.project), names, leaks))
+
     if manifest.reads_team and session.store != "team":
         planned = {plan.variable for plan in plans}
         unplanned = [name for name in names or manifest.declarations if name not in planned]
-        others = [name for name in unplanned if has_policy(manifest.declarations[name])]
-        if others and (shared := find_in_team_file(manifest, others)):
-            prefix = "" if app is None else f"{app}: "
-            session.output.warning(
-                f"skipped {prefix}{', '.join(shared)} (stored in the team file); "
-                "run this command again with `--store team`"
-            )
+        _warn_of_team_secrets(session, manifest, unplanned, app)
     return [plan._replace(app=app) for plan in plans]
+
+
+def _warn_of_team_secrets(session: Session, manifest: Manifest, unplanned: Sequence[str], app: str | None) -> None:
+    """Name the variables that have a rotation policy, but got no plan because they are in the team file."""
+    with_policy = [name for name in unplanned if has_policy(manifest.declarations[name])]
+    if not with_policy:
+        return
+
+    if shared := find_in_team_file(manifest, with_policy):
+        prefix = "" if app is None else f"{app}: "
+        session.output.warning(
+            f"skipped {prefix}{', '.join(shared)} (stored in the team file); run this command again with `--store team`"
+        )

@@ -66,18 +66,24 @@ def manage_existing(session: Session, options: Options, rotations: Rotations) ->
 
 def _select_journals(session: Session, options: Options, every: _Found) -> tuple[_Found, list[Journal[RotationRecord]]]:
     """Return the selected rotations, and those of the project's other profiles and apps."""
-    selected_services = (
-        [select_writable_service(session, service) for service in session.services]
-        if options.undo
-        else session.services
-    )
+    selected_services = session.services
+    if options.undo:
+        selected_services = [select_writable_service(session, service) for service in selected_services]
     services = {*selected_services, session.shared_service, *list_app_services(session)}
+
     if options.name is not None:
         names = {options.name, resolve_for_changing(session, options.name).name}
         every = [pair for pair in every if any(ref.name in names for ref in pair[0].items[0].refs)]
-    selected = [pair for pair in every if pair[0].items[0].changes_any(services)]
-    rest = [journal for journal, _ in every if not journal.items[0].changes_any(services)]
-    return selected, [journal for journal in rest if _is_in_project(session, journal.items[0].service)]
+
+    selected = []
+    others = []
+    for journal, rotations in every:
+        record = journal.items[0]
+        if record.changes_any(services):
+            selected.append((journal, rotations))
+        elif _is_in_project(session, record.service):
+            others.append(journal)
+    return selected, others
 
 
 def _is_in_project(session: Session, service: str) -> bool:

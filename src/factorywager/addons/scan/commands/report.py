@@ -135,18 +135,26 @@ def state_outcome(report: ScanReport, *, is_partial: bool = False) -> str:
 
 def count_gaps(report: ScanReport) -> Iterator[str]:
     """The numbers of paths and secrets that were not searched, whatever the reason."""
-    reasons = [skipped.why for skipped in report.skipped]
-    yield from (gap for reason, gap in _ABSENT_HISTORY.items() if reason in reasons)
-    if paths := sum(reason not in _ABSENT_HISTORY for reason in reasons):
-        yield f"{format_count(paths, 'path')} skipped"
-    if excluded := sum(count.files + count.directories for count in report.excluded):
-        yield f"{format_count(excluded, 'path')} excluded"
-    if any(count.by.startswith("--since") for count in report.excluded):
-        yield "older files and commits excluded"
+    yield from _count_path_gaps(report)
+
     if secrets := {left.ref for left in report.left_out if not left.is_replaced}:
         yield f"{format_count(len(secrets), 'secret')} skipped"
     if report.earlier or any(left.is_replaced for left in report.left_out):
         yield "some previous versions skipped"
+
+
+def _count_path_gaps(report: ScanReport) -> Iterator[str]:
+    reasons = [skipped.why for skipped in report.skipped]
+    for reason, gap in _ABSENT_HISTORY.items():
+        if reason in reasons:
+            yield gap
+    if paths := sum(reason not in _ABSENT_HISTORY for reason in reasons):
+        yield f"{format_count(paths, 'path')} skipped"
+
+    if excluded := sum(count.files + count.directories for count in report.excluded):
+        yield f"{format_count(excluded, 'path')} excluded"
+    if any(count.by.startswith("--since") for count in report.excluded):
+        yield "older files and commits excluded"
 
 
 def list_notes(
