@@ -76,25 +76,30 @@ class CloneCheck:
         """Return the error for the problems that only the clone has."""
         state = self._state
         problems = [gap for name, gap in self.gaps.items() if state.variables[name].is_lacking]
-        present = [name for name, outcome in self._outcomes.items() if outcome.is_present and name not in self.gaps]
-        groups = state.resolver.manifest.find_violated_groups(present, list(self._outcomes))
+        groups = state.resolver.manifest.find_violated_groups(self._list_present(), list(self._outcomes))
         grouped = [name for group in groups for name in group.members if name in self.gaps]
         if not problems and not grouped:
             return None
 
-        lines = [*(describe_problem(problem, with_places=False) for problem in problems), *map(str, groups)]
-        message = "\n  ".join(lines)
+        lines = [describe_problem(problem, with_places=False) for problem in problems]
+        message = "\n  ".join([*lines, *map(str, groups)])
 
         # A merge conflict or a damaged file has its own status and remedy.
-        for cause in filter(None, (problem.error for problem in problems)):
-            return type(cause)(message, hint=cause.hint)
+        for problem in problems:
+            if cause := problem.error:
+                return type(cause)(message, hint=cause.hint)
 
-        names = list(dict.fromkeys([*(problem.name for problem in problems), *grouped]))
-        hint = advise_supplying(state, names, pushes_new=True)
+        lacking = [problem.name for problem in problems]
+        hint = advise_supplying(state, list(dict.fromkeys([*lacking, *grouped])), pushes_new=True)
         if not grouped and all(problem.is_error for problem in problems):
             return CorruptError(message, hint=hint)
+
         chain = f'profile.{state.profile}.chain = ["store", "env"]'
         return NotFoundError(message, hint=f"{hint}; or declare `{chain}` for one that its host supplies")
+
+    def _list_present(self) -> list[str]:
+        """Return the variables that have a value both here and in the clone."""
+        return [name for name, outcome in self._outcomes.items() if outcome.is_present and name not in self.gaps]
 
     def describe_unshared(self) -> Iterator[str]:
         """Yield a line if the user has stored values that a clone does without."""
@@ -137,18 +142,24 @@ def find_inherited(session: Session, resolver: Resolver, outcomes: Mapping[str, 
     manifest = resolver.manifest
     selected = session.settings.profiles
     parents = [profile for profile in manifest.profiles[:-1] if profile not in selected]
-    if not parents or any(outcome.is_restricted for outcome in outcomes.values()):
+    if not parents:
         return {}
-    from factorywager.project.inventory import take_inventory
+    if any(outcome.is_restricted for outcome in outcomes.values()):
+        return {}
 
     secrets = [name for name, outcome in outcomes.items() if outcome.is_present and outcome.declaration.secret]
-    inherited = {}
-    for place in session.run(take_inventory(resolver, secrets, everywhere=False)).places:
+    stored = _iter_stored_profiles(session, resolver, secrets)
+    return {variable: profile for variable, profile in stored if profile in parents}
+
+
+def _iter_stored_profiles(session: Session, resolver: Resolver, names: list[str]) -> Iterator[tuple[str, str]]:
+    """Yield each variable whose value comes from one of the project's services, with that service's profile."""
+    from factorywager.project.inventory import take_inventory
+
+    manifest = resolver.manifest
+    for place in session.run(take_inventory(resolver, names, everywhere=False)).places:
         if place.is_used and place.ref is not None and place.ref.service in manifest.services:
-            profile = manifest.find_profile(place.ref.service)
-            if profile in parents:
-                inherited[place.variable] = profile
-    return inherited
+            yield place.variable, manifest.find_profile(place.ref.service)
 
 
 def describe_inherited(inherited: Mapping[str, str], app: str | None = None) -> Iterator[str]:

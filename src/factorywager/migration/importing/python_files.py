@@ -28,9 +28,7 @@ def list_python_files(
     Args:
         evidence: the files that are known to call a loader.
     """
-    sources = {path for path in (*evidence, *list_sources(table.directory, top)) if path.endswith(".py")}
-    texts = [text for text in map(read_text, sorted(sources)) if ".env." in text and re.search(_LOADER, text)]
-    code = "\n".join(map(remove_comments, texts))
+    code = _read_loading_code([*evidence, *list_sources(table.directory, top)])
 
     paths = []
     for folder in dict.fromkeys(map(os.path.dirname, table.files)):
@@ -45,6 +43,13 @@ def list_python_files(
             if path in old_table.others or is_mentioned(mode, code):
                 paths.append(path)
     return paths
+
+
+def _read_loading_code(paths: Iterable[str]) -> str:
+    """Return the code, without comments, of the Python files that mention both a loader and a further dotenv file."""
+    sources = sorted({path for path in paths if path.endswith(".py")})
+    texts = [text for text in map(read_text, sources) if ".env." in text and re.search(_LOADER, text)]
+    return "\n".join(map(remove_comments, texts))
 
 
 def _list_mode_files(layout: DotenvLayout, table: DotenvTable, folder: str) -> Iterator[tuple[str, str]]:

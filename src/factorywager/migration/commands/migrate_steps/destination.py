@@ -87,9 +87,16 @@ def find_destination(
             return MigrationDestination(session.service, session.service, cwd)
         folder = cwd
 
-    find = _find_declared_destination if options.declare else _find_undeclared_destination
-    destination = find(session, sources, journals, folder, cwd)
-    if (options.declare or destination.project) and not (session.has_named_service or session.settings.profiles):
+    if options.declare:
+        destination = _find_declared_destination(session, sources, journals, folder, cwd)
+    else:
+        destination = _find_undeclared_destination(session, sources, journals, folder, cwd)
+        # Outside a project, there is no default profile to keep a deployment's file out of.
+        if not destination.project:
+            return destination
+
+    is_users_choice = session.has_named_service or session.settings.profiles
+    if not is_users_choice:
         _reject_deployment_files(sources, destination)
     return destination
 

@@ -48,19 +48,16 @@ class StartAdvice(NamedTuple):
         folder, file = os.path.split(path)
         undeclared = _list_undeclared(session, folder, variables)
 
-        words = ["fw run"]
-        if undeclared is not None and (profile := parse_profile(file)) is not None:
-            words.append(f"--profile {profile}")
-        elif undeclared is None and plan.treatment is FileTreatment.REPLACE:
-            words.append(f"--env-file {quote_argument(source.given_path or '')}")
-
+        run_prefix = _format_run_prefix(source, plan, file, has_project=undeclared is not None)
         start = find_start_command(folder) if _DEFAULT_DOTENV_NAME.fullmatch(file) else None
-        is_here = undeclared is None or undeclared == _list_undeclared(session, None, variables)
-        where = "" if is_here else format_path(folder)
-        if undeclared is None and identify_path(folder) != identify_path(os.curdir):
-            start = None  # the command is typed here, and that one works only there
 
-        return cls(folder=where, run_prefix=" ".join([*words, "--"]), start=start, undeclared=undeclared)
+        where = ""
+        if undeclared is None:
+            if identify_path(folder) != identify_path(os.curdir):
+                start = None  # the command is typed here, and that one works only there
+        elif undeclared != _list_undeclared(session, None, variables):
+            where = format_path(folder)  # `fw run` would give other variables here
+        return cls(folder=where, run_prefix=run_prefix, start=start, undeclared=undeclared)
 
     @property
     def has_project(self) -> bool:
@@ -77,6 +74,17 @@ class StartAdvice(NamedTuple):
         if self.undeclared:
             names = ", ".join(self.undeclared)
             yield f"Not declared in factorywager.toml: {names}. Run `fw project add {self.undeclared[0]}`."
+
+
+def _format_run_prefix(source: ValueFile, plan: MigrationPlan, file_name: str, *, has_project: bool) -> str:
+    if has_project:
+        profile = parse_profile(file_name)
+        if profile is not None:
+            return f"fw run --profile {profile} --"
+    elif plan.treatment is FileTreatment.REPLACE:
+        # Without a manifest, only the file's references say which secrets the program gets.
+        return f"fw run --env-file {quote_argument(source.given_path or '')} --"
+    return "fw run --"
 
 
 def _list_undeclared(session: Session, folder: str | None, variables: Sequence[str]) -> list[str] | None:
