@@ -191,12 +191,15 @@ def _classify_key(words: Sequence[str], kind: str, *, alone: bool) -> bool | Non
 
 def _split_compound(word: str) -> list[str]:
     """The words that one word is made of: ``pg`` and ``password``; or the word itself."""
-    if word in _NOT_COMPOUNDS or word in _SECRET_WORDS or word in _WEAK_WORDS or word in _HARMLESS_WORDS:
+    if word in _NOT_COMPOUNDS:
         return [word]
+    # A word that has its own meaning stays whole.
+    if word in _SECRET_WORDS or word in _WEAK_WORDS or word in _HARMLESS_WORDS:
+        return [word]
+
     compound = _COMPOUND.fullmatch(word)
     if compound is None:
         return [word]
-
     if compound["key"]:  # SIGNINGKEY
         return [compound["kind"], "key"]
     if compound["pass"]:  # DBPASS
@@ -204,9 +207,10 @@ def _split_compound(word: str) -> list[str]:
 
     # Only a known word may follow the secret one: PASSWORDFILE is two words, but SECRETARIAT is one.
     after = compound["after"]
-    if after in ("", "key", "keys") or after in _QUALIFIERS or after in _HARMLESS_WORDS:
-        return [part for part in (compound["before"], compound["word"], after) if part]
-    return [word]
+    has_known_ending = after in ("", "key", "keys") or after in _QUALIFIERS or after in _HARMLESS_WORDS
+    if not has_known_ending:
+        return [word]
+    return [part for part in (compound["before"], compound["word"], after) if part]
 
 
 def is_short_number_or_path(text: str) -> bool:

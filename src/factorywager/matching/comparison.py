@@ -293,8 +293,11 @@ class TextMatcher:
         for begin in range(offset - 1, max(-1, offset - 1 - reach), -1):
             if data[begin] in ESCAPE_READERS:
                 for text, end, kind in self._iter_decodings(data, begin):
-                    if end == offset and (not expects_alphanumeric or not text):
-                        yield begin, text, kind
+                    if end != offset:
+                        continue
+                    if expects_alphanumeric and text:  # not a gap, which stands for no text
+                        continue
+                    yield begin, text, kind
 
                 # An encoding such as base64 may continue from the previous line.
                 if self._wrapped and offset in find_gap_ends(data, begin):

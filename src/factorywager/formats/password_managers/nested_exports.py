@@ -121,39 +121,60 @@ def _find_item_lists(
 ) -> Iterator[KeyPath]:
     """The paths of the lists that hold an export's items, without their indexes."""
     for path, names in members.items():
-        if not path or not isinstance(path[-1], int):
-            continue
-        is_proton_pass = len(path) == 4 and (path[0], path[2]) == ("vaults", "items") and "data" in names
-        if is_proton_pass or path[0] == _DASHLANE_LOGINS or _is_known_item(names):
+        if _is_item_of_known_program(path, names):
             yield _strip_indexes(path)
 
     for path, text in values.items():
-        if fields.get(path, UNLABELLED_FIELD).secret:
-            login = find_element(find_element(path)[:-1])
-        elif path and is_password_name(str(path[-1])):
-            login = find_element(path)
-        else:
+        login = _find_login(path, fields)
+        if not login:
             continue
         # A password such as `${DB_PASSWORD}` suggests a configuration.
-        if login and describe_indirect_value(text.strip()) is None and _is_exported_login(login, values, members):
+        if describe_indirect_value(text.strip()) is not None:
+            continue
+        if _is_exported_login(login, values, members):
             yield _strip_indexes(login)
+
+
+def _is_item_of_known_program(path: KeyPath, names: list[str]) -> bool:
+    """Whether an object is in a list, and has the path or the members of some password manager's items."""
+    if not path or not isinstance(path[-1], int):
+        return False
+    is_proton_pass = len(path) == 4 and (path[0], path[2]) == ("vaults", "items") and "data" in names
+    return is_proton_pass or path[0] == _DASHLANE_LOGINS or _is_known_item(names)
+
+
+def _find_login(path: KeyPath, fields: Mapping[KeyPath, NestedField]) -> KeyPath:
+    """The element of a list whose password is at this path; empty if there is none."""
+    # A marked field is itself in a list, that of the login's fields.
+    if fields.get(path, UNLABELLED_FIELD).secret:
+        return find_element(find_element(path)[:-1])
+    if path and is_password_name(str(path[-1])):
+        return find_element(path)
+    return ()
 
 
 def _is_exported_login(login: KeyPath, values: Mapping[KeyPath, str], members: Mapping[KeyPath, list[str]]) -> bool:
     names = members.get(login, [])
     list_name = str(login[-2]).lower() if len(login) > 1 else ""
-    if list_name not in _EXPORT_LISTS | _GENERAL_LISTS or is_list_of_users(names):
+    if list_name not in _EXPORT_LISTS | _GENERAL_LISTS:
+        return False
+    if is_list_of_users(names):
         return False
 
     has_title = any(name in _TITLES for name in names)
     urls = (name for name in names if values.get((*login, name), "").startswith(("http://", "https://")))
     has_site = has_site_label(urls)
+
+    # A configuration rarely has a field such as a note, so one more sign is enough.
     if not _EXPORT_LABELS.isdisjoint(map(fold_label, names)):
         return has_title or has_site
 
+    if not (has_title and has_site):
+        return False
+    if list_name in _EXPORT_LISTS:
+        return True
     # A person has chosen a label with a space in it, so it is no setting.
-    has_custom_field = any(" " in name for name in names)
-    return has_title and has_site and (list_name in _EXPORT_LISTS or has_custom_field)
+    return any(" " in name for name in names)
 
 
 def _find_item(path: KeyPath, lists: set[KeyPath]) -> KeyPath | None:

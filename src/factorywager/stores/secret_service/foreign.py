@@ -51,23 +51,36 @@ def recognize_entry(attributes: Mapping[str, str], label: str) -> tuple[str, str
 
     The name may be empty: gh, for example, stores its active token without a user.
     """
-    application = attributes.get("application")
-    service = attributes.get("service") or ""
-    user, account = attributes.get("username") or "", attributes.get("account") or ""
-
-    if application == "Python keyring library":
-        known = ("python-keyring", service or attributes.get("Title", ""), user or attributes.get("UserName", ""))
-    elif application == "rust-keyring" or (application is None and label == f"keyring:{user}@{service}"):
-        known = ("keyring-rs", service, user)
-    elif application is None and label == f"Password for '{user}' on '{service}'":
-        known = ("go-keyring", service, user)
-    elif attributes.get(_SCHEMA_ATTRIBUTE) == _GENERIC_SCHEMA and label == f"{service}/{account}":
-        known = ("keytar", service, account)
-    else:
+    known = _match_form(attributes, label)
+    if known is None:
         return None
 
     writer, service, name = known
     return known if Ref.possible(service, name or writer) else None
+
+
+def _match_form(attributes: Mapping[str, str], label: str) -> tuple[str, str, str] | None:
+    application = attributes.get("application")
+    service = attributes.get("service", "")
+    user = attributes.get("username", "")
+
+    if application == "Python keyring library":
+        # Its scheme for KeePassXC has other attributes.
+        return "python-keyring", service or attributes.get("Title", ""), user or attributes.get("UserName", "")
+    if application == "rust-keyring":  # up to version 3
+        return "keyring-rs", service, user
+
+    # These two have the same attributes, so only the label tells them apart.
+    if application is None:
+        if label == f"keyring:{user}@{service}":
+            return "keyring-rs", service, user
+        if label == f"Password for '{user}' on '{service}'":
+            return "go-keyring", service, user
+
+    account = attributes.get("account", "")
+    if attributes.get(_SCHEMA_ATTRIBUTE) == _GENERIC_SCHEMA and label == f"{service}/{account}":
+        return "keytar", service, account
+    return None
 
 
 def list_foreign(conversation: Conversation, service: str | None) -> Flow[list[Foreign]]:

@@ -65,20 +65,28 @@ def _add_separators(
     for names, lines in repaired.items():
         present = [line for line in opened.contents.lines.get(names, ()) if opened.is_intact([line])]
         in_commit = committed.lines.get(names, ())
+
         # An earlier release drops the separators of a line that it replaces, which is no damage.
         had_separators = any(line.is_separator for line in present) or any(line in in_commit for line in lines)
-        candidates = [*(in_commit if had_separators else ()), *present]
+        candidates = [*in_commit, *present] if had_separators else present
 
-        listed_ids = {identity for line in lines for identity in line.replaces}
-        separators = {
-            line.identity: line
-            for line in candidates
-            if line.is_separator and line.identity in listed_ids and opened.is_intact([line])
-        }
-        ordered = list(separators.values())
-        repaired[names] = (*ordered[:1], *lines, *ordered[1:])
-        restored += [line for line in ordered if line not in present]
+        separators = _select_separators(opened, lines, candidates)
+        repaired[names] = (*separators[:1], *lines, *separators[1:])
+        restored += [line for line in separators if line not in present]
     return restored
+
+
+def _select_separators(
+    opened: UnlockedTeamFile, lines: Sequence[TeamLine], candidates: Sequence[TeamLine]
+) -> list[TeamLine]:
+    """Return the intact separators whose IDs an entry's lines list, each once."""
+    listed_ids = {identity for line in lines for identity in line.replaces}
+    separators = {
+        line.identity: line
+        for line in candidates
+        if line.is_separator and line.identity in listed_ids and opened.is_intact([line])
+    }
+    return list(separators.values())
 
 
 def _combine_intact_lines(
