@@ -59,21 +59,27 @@ def _read_values(text: str, *, override: bool) -> dict[str, str | None]:
     templates = list_templates(text)
     stored = [name for name, line in index_lines(text).items() if line.form == "comment"]
     stored += [name for name, template in dict(templates).items() if has_reference_text(template)]
-
-    # `None` stands for a secret that nothing has set. An earlier loader may have left an empty text or the reference.
-    values: dict[str, str | None] = {}
-    for name in stored:
-        value = os.environ.get(name)
-        values[name] = value if value and not has_reference_text(value) else None
+    values = {name: _get_inherited_secret(name) for name in stored}
 
     def look_up(name: str, default: str) -> str | None:
         return values[name] if name in values else os.environ.get(name, default)
 
     for name, template in templates:
-        if name in os.environ and name not in stored and not override:
-            values[name] = os.environ[name]
-        elif name not in stored:
-            values[name] = expand_template(template, look_up)
-        elif values[name] is None and not has_reference_text(expanded := expand_template(template, look_up) or ""):
-            values[name] = expanded or None  # `fw run` has set the reference's variable
+        if name not in stored:
+            is_environment_first = name in os.environ and not override
+            values[name] = os.environ[name] if is_environment_first else expand_template(template, look_up)
+        elif values[name] is None:
+            # `fw run` may have set the reference's variable.
+            expanded = expand_template(template, look_up)
+            if expanded and not has_reference_text(expanded):
+                values[name] = expanded
     return values
+
+
+def _get_inherited_secret(name: str) -> str | None:
+    """Return a secret's value from the environment, or ``None`` if nothing has set it."""
+    value = os.environ.get(name)
+    # An earlier loader may have left an empty text or the reference.
+    if not value or has_reference_text(value):
+        return None
+    return value

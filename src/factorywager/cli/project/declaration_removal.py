@@ -114,11 +114,16 @@ def _read_manifests(session: Session, variable: str) -> list[ManifestFile]:
     project.require_checked_out()
     files = [read_manifest_file(path) for path in project.existing_paths if path.endswith(".toml")]
     own_files = [file for file in files if is_within(file.path, project.directory)]
-    others = [file for file in files if file not in own_files]
-    is_split = any(_declares(file, variable) for file in others) and any(
-        _declares(file, variable) for file in own_files
-    )
-    if is_split and project.directory != project.root and project.manifest.is_home_of(variable):
+    other_files = [file for file in files if file not in own_files]
+
+    if not any(_declares(file, variable) for file in other_files):
+        return files
+    if not any(_declares(file, variable) for file in own_files):
+        return files
+
+    # Both declare the name. They mean two variables only if the app has its own entries for it.
+    is_app = project.directory != project.root
+    if is_app and project.manifest.is_home_of(variable):
         return own_files
     return files
 

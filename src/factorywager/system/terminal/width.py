@@ -76,18 +76,24 @@ def layout_table(
     """
     columns = [list(column) for column in zip(*rows, strict=True)]
     widths = [max(map(display_width, column)) for column in columns]
-    if available is not None:
-        for head in droppable:
-            if _overflow(widths, available) <= 0:
-                break
-            kept = [number for number, column in enumerate(columns) if column[0] != head]
-            columns = [columns[number] for number in kept]
-            widths = [widths[number] for number in kept]
+    if available is None:
+        return _layout_columns(columns, widths)
 
-        if _overflow(widths, available) > 0:
-            fits_when_shrunk = _shrink_columns(widths, columns, available)
-            if not fits_when_shrunk:
-                return _layout_as_records(list(zip(*columns, strict=True)), available)
+    for head in droppable:
+        if _overflow(widths, available) <= 0:
+            break
+        kept = [number for number, column in enumerate(columns) if column[0] != head]
+        columns = [columns[number] for number in kept]
+        widths = [widths[number] for number in kept]
+
+    if _overflow(widths, available) > 0:
+        fits_when_shrunk = _shrink_columns(widths, columns, available)
+        if not fits_when_shrunk:
+            return _layout_as_records(list(zip(*columns, strict=True)), available)
+    return _layout_columns(columns, widths)
+
+
+def _layout_columns(columns: Sequence[Sequence[str]], widths: Sequence[int]) -> list[list[str]]:
     return [_layout_row(row, widths) for row in zip(*columns, strict=True)]
 
 

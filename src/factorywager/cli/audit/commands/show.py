@@ -145,16 +145,24 @@ def _select_events(session: Session, options: Options) -> Iterator[tuple[AuditEv
 
 
 def _matches(session: Session, event: AuditEvent, options: Options) -> bool:
-    refs = [ref for ref in event.refs if options.service in (None, ref.service)]
-    if options.service is not None and event.service != options.service and not refs:
-        return False
-    if options.pattern is not None and not any(match_name(session, options.pattern, ref) for ref in refs):
+    if not _matches_entries(session, event, options):
         return False
     if options.program is not None and options.program not in _programs(event):
         return False
     if options.changes and event.record.op not in _CHANGING:
         return False
     return event.failed or not options.failed
+
+
+def _matches_entries(session: Session, event: AuditEvent, options: Options) -> bool:
+    """Whether a record is about the selected service, and has an entry there that matches the pattern."""
+    refs = [ref for ref in event.refs if options.service in (None, ref.service)]
+    if not refs and options.service not in (None, event.service):
+        return False
+
+    if options.pattern is None:
+        return True
+    return any(match_name(session, options.pattern, ref) for ref in refs)
 
 
 def _programs(event: AuditEvent) -> set[str]:

@@ -19,6 +19,7 @@ from factorywager.operations.tool_credentials import find_login
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.project.inventory import Inventory, ValueLocation
+    from factorywager.project.manifest.compiled import Manifest
 
 
 def select_named(session: Session, names: Sequence[str]) -> list[Ref]:
@@ -120,8 +121,7 @@ def _list_entries(session: Session, inventory: Inventory) -> dict[Ref, ValueLoca
     if session.settings.profiles:
         # `--profile production` means production's own services, without the entries that it inherits, and the entries
         # that it reads from outside the project's services.
-        in_profile = [manifest for manifest in manifests if manifest.profiles[-1] == manifests[0].profiles[-1]]
-        services = [manifest.select_service(service) for manifest in in_profile for service in manifest.services]
+        services = _list_profile_services(manifests)
         entries = {ref: place for ref, place in places.items() if place.is_selected and ref.service not in all_services}
     else:
         services = all_services
@@ -133,6 +133,15 @@ def _list_entries(session: Session, inventory: Inventory) -> dict[Ref, ValueLoca
         for ref in sorted(Ref(service, info.name) for info in infos):
             entries[ref] = places.get(ref)
     return entries
+
+
+def _list_profile_services(manifests: Sequence[Manifest]) -> list[str]:
+    """The services that belong to the first manifest's selected profile itself."""
+    services = []
+    for manifest in manifests:
+        if manifest.profiles[-1] == manifests[0].profiles[-1]:
+            services += [manifest.select_service(service) for service in manifest.services]
+    return services
 
 
 def _find_ref(session: Session, place: ValueLocation) -> Ref | None:
