@@ -9,6 +9,7 @@ from __future__ import annotations
 import cProfile
 import functools
 import inspect
+from annotationlib import Format
 import json
 import math
 import sys
@@ -63,7 +64,7 @@ def install_counters() -> None:
     for store in (VaultStore, TeamStore):
         for name, method in list(vars(store).items()):
             is_public = inspect.isfunction(method) and not name.startswith("_")
-            if is_public and "terms" in inspect.signature(method).parameters:
+            if is_public and "terms" in inspect.signature(method, annotation_format=Format.STRING).parameters:
                 setattr(store, name, _count_store_method(method))
     _count_calls(VaultEntries, "_decrypt", DECRYPTIONS)
     _count_calls(unlocked_file, "decrypt_line", DECRYPTIONS)

@@ -5,8 +5,6 @@ test is running. So the files get a probe before each statement. Tests run one a
 probes.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
@@ -103,8 +101,8 @@ def _add_probes(path: Path) -> str:
             return [*ast.parse(f"_probe.note({_name_place(path, node)!r})").body, node]
 
     Prober().visit(tree)
-    # After the docstring and the import from __future__.
-    tree.body[2:2] = ast.parse("import _probe").body
+    # After the docstring.
+    tree.body[1:1] = ast.parse("import _probe").body
     return ast.unparse(tree)
 
 

@@ -4,8 +4,7 @@
 The types are in the ``documents`` module beside the commands; `Schema` adds what Python's types cannot express.
 """
 
-from __future__ import annotations
-
+from annotationlib import Format, ForwardRef, get_annotations
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
@@ -17,6 +16,7 @@ from typing import (
     Literal,
     NotRequired,
     Union,
+    evaluate_forward_ref,
     get_args,
     get_origin,
     get_type_hints,
@@ -55,7 +55,9 @@ def find_document_type(name: str) -> Any:
     """The type of the document in what the command's ``run`` returns."""
     command = load(name)
     known = {name: member for module in [*_import_document_modules(), command] for name, member in vars(module).items()}
-    (kind,) = get_args(get_type_hints(command.run, known, include_extras=True)["return"])
+    # The commands import their documents only for type checkers.
+    returns = get_annotations(command.run, format=Format.STRING)["return"]
+    (kind,) = get_args(evaluate_forward_ref(ForwardRef(returns), globals=known))
     return kind
 
 
@@ -136,7 +138,6 @@ def _object(kind: Any) -> dict[str, Any]:
     return {
         "type": "object",
         "properties": {name: _build_schema(hint) for name, hint in hints.items()},
-        # not `__required_keys__`: it ignores NotRequired in annotations that are strings
-        "required": [name for name, hint in hints.items() if get_origin(hint) is not NotRequired],
+        "required": [name for name in hints if name in kind.__required_keys__],
         "additionalProperties": False,
     }

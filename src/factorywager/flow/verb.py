@@ -1,7 +1,5 @@
 """The `verb` decorator: define a method once, for both the blocking and the asyncio facade."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Coroutine
 from types import FunctionType
@@ -85,12 +83,20 @@ def _copy_for_facade(
     clone.__kwdefaults__ = method.__kwdefaults__
     clone.__qualname__ = f"{facade.__name__}.{name}"
     clone.__module__ = facade.__module__
-    returns = str(clone.__annotations__.get("return", ""))
+    clone.__annotate__ = lambda _format: _annotate_for_facade(method, facade)
+    return clone  # type: ignore[no-any-return]
+
+
+def _annotate_for_facade(method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous]) -> dict[str, str]:
+    """Return a verb's annotations with the facade's return type. They are text, since many types are never imported."""
+    from annotationlib import Format, get_annotations
+
+    annotations = get_annotations(method, format=Format.STRING)
+    returns = annotations.get("return", "")
     if returns.startswith("Flow[") and returns.endswith("]"):
         value = returns.removeprefix("Flow[").removesuffix("]")
-        return_type = f"Coroutine[Any, Any, {value}]" if issubclass(facade, Asynchronous) else value
-        clone.__annotations__ = {**clone.__annotations__, "return": return_type}
-    return clone  # type: ignore[no-any-return]
+        annotations["return"] = f"Coroutine[Any, Any, {value}]" if issubclass(facade, Asynchronous) else value
+    return annotations
 
 
 def _wrap_async(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:

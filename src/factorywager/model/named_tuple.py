@@ -1,14 +1,12 @@
 """`NamedTuple`: `typing.NamedTuple` to a type checker; at run time an equivalent that is faster to define.
 
-`typing.NamedTuple` compiles every annotation that is a string, and with ``from __future__ import annotations`` all are.
+`typing.NamedTuple` evaluates every annotation, which imports `annotationlib`, `ast` and each lazy name in them.
 `collections.namedtuple` compiles a constructor and makes five functions for each class.  Here all functions are
 inherited, which saves 10 % of the instructions of `factorywager get`.
 
 Use this class in modules that are loaded on the way to a secret: by `get`, `run`, `export`, the shell hook, a
 credential helper or the library's first read. Everywhere else, use `typing.NamedTuple`.
 """
-
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
@@ -17,6 +15,24 @@ if TYPE_CHECKING:
 else:
     from collections import _tuplegetter  # what namedtuple's own fields are; a property reads four times as slowly
     from itertools import takewhile
+    from types import CellType, FunctionType
+
+    _VALUE_WITH_FAKE_GLOBALS = 2  # of `annotationlib.Format`
+
+    class _Anything(dict):
+        """A namespace in which every name, and every type expression of its names, is the namespace itself."""
+
+        def _return_self(self, *_, **__):
+            return self
+
+        __getitem__ = __getattr__ = __call__ = __or__ = __ror__ = _return_self
+
+    def _list_fields(namespace):
+        """Return the annotated names of a class body, without evaluating what they are annotated with (PEP 749)."""
+        code = namespace["__annotate_func__"].__code__
+        anything = _Anything()
+        annotate = FunctionType(code, anything, closure=(CellType(anything),) * len(code.co_freevars))
+        return tuple(annotate(_VALUE_WITH_FAKE_GLOBALS))
 
     class _Signature:
         """The parameters of a constructor, for `help` and `inspect`."""
@@ -86,7 +102,7 @@ else:
         """The metaclass that turns a `NamedTuple` subclass into a subclass of `_TupleBase`."""
 
         def __new__(cls, name, bases, namespace):
-            fields = tuple(namespace.get("__annotations__", {}))
+            fields = _list_fields(namespace)
             defaults = {field: namespace[field] for field in fields if field in namespace}
             namespace.update({field: _tuplegetter(index, None) for index, field in enumerate(fields)})
             namespace["__slots__"] = ()

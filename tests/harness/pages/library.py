@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import re
 import textwrap
+from annotationlib import Format
 from collections.abc import Iterator
 from enum import Enum
 from types import ModuleType
@@ -85,7 +86,7 @@ def _methods(found: type) -> dict[str, Any]:
 
 def _signature(name: str, found: Any) -> str:
     """An indented block, with one line for each parameter if one line is too short."""
-    signature = inspect.signature(found)
+    signature = inspect.signature(found, annotation_format=Format.STRING)
     text = re.sub(r"'([^',]+(?:, [^',]+)*)'", r"\1", str(signature))  # annotations are strings
     text = _MISSING.sub(" = …", re.sub(r"\(self\b(?:, )?", "(", text))
     text = text.replace("SecretsBase", "Secrets | AsyncSecrets").replace("builtins.", "").replace("project.", "")
