@@ -8,8 +8,6 @@ vaults, whole processes and the project's goals.  benchmarks/README.md explains 
 
 # ruff: noqa: T201 - a program for the terminal
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

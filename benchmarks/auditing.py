@@ -1,7 +1,5 @@
 """What the audit log adds: the same reads, of a user who has turned it on; and commands that summarize a large log."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

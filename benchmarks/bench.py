@@ -1,7 +1,5 @@
 """`Bench`: the cases of `python benchmarks`, and the daemons and processes that they need."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 Everything runs where only loopback is there, with a server under a name that leads to it (bwrap).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

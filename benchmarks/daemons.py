@@ -1,7 +1,5 @@
 """`Keyring`: a private bus with its own GNOME Keyring, filled with as many entries as a case needs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack
 

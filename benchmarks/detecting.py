@@ -10,8 +10,6 @@ benchmarks/README.md.
 
 # ruff: noqa: T201, S311, S603 - a program for the terminal, with made-up credentials and argument lists of its own
 
-from __future__ import annotations
-
 import json
 import os
 import random

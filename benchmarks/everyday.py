@@ -7,8 +7,6 @@ Each round starts every case once, in random order, with a pause before each. Ev
 
 # ruff: noqa: T201, S603 - a program for the terminal, with its own argument lists
 
-from __future__ import annotations
-
 import argparse
 import os
 import random

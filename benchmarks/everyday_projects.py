@@ -1,7 +1,5 @@
 """The projects of `everyday.py`: a bare one, a team's, and a large one with another language and layout."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """What git waits for when it fetches from a server that wants a login, and nothing is new."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 A goal must be reachable: benchmarks/README.md lists the costs that we cannot avoid.
 """
 
-from __future__ import annotations
-
 import scaling
 import teams
 from judge import Goal

@@ -1,7 +1,5 @@
 """What `run --mask` costs: a log that passes it, beside `cat`, and beside a relay that only copies on a terminal."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """`Goal`: the bound for a figure, or for the ratio of two; `judge`: which goals a run has reached; their table."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 

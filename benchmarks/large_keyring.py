@@ -5,8 +5,6 @@ The project has 20 secrets, and the other entries are in services of the same si
 
 # ruff: noqa: T201, S603 - a program for the terminal, with its own argument lists
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

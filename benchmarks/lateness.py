@@ -6,8 +6,6 @@ that only makes a thousand tasks is measured beside.
 
 # ruff: noqa: T201 - a program for the terminal
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

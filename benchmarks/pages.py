@@ -1,7 +1,5 @@
 """`write`: puts the tables and the picture of a run into the pages that show them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`Projects`: the same fifty values, as other programs keep them for a project."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Mapping, Sequence

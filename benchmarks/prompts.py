@@ -1,7 +1,5 @@
 """What a hook adds to the prompt of bash, by bash's own clock: ours, and those of fnox, mise and direnv."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack

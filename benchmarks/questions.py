@@ -1,7 +1,5 @@
 """What another program waits for when it asks its credential helper: a whole process, with its question on stdin."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`Ready`: the client of an installation from source, and the daemon that answers it."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """An OpenBao server on loopback, read by this library, by hvac and by OpenBao's own command."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """What `run` costs: a program that does nothing, started with a project's secrets, beside other tools that do so."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

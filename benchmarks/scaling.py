@@ -1,7 +1,5 @@
 """How commands scale: a linear one takes at most four times as long for four times as many secrets or apps."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

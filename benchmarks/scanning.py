@@ -7,8 +7,6 @@ search counts, each time.  `scan --unknown` and Kingfisher (``pip install --grou
 text, because files of installed packages are left out, and are compared by processor time.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import resource

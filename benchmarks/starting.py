@@ -5,8 +5,6 @@ Each round starts every case once, in random order. The project has 50 imported 
 
 # ruff: noqa: T201, S603 - a program for the terminal, with its own argument lists
 
-from __future__ import annotations
-
 import random
 import resource
 import statistics

@@ -1,7 +1,5 @@
 """Everyday commands in a well-used project of a team, compared with `fw run` there and with a tenth of the secrets."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The vault and its peers: a thousand entries each, in a directory that is removed at the end."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import os

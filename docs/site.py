@@ -4,8 +4,6 @@ Zensical reads one folder, but the README and some other pages are at the reposi
 pages to a temporary folder, adjusts their links, and builds that.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -6,8 +6,6 @@ start CASES            measures how soon such commands start a program; CASES is
 
 # ruff: noqa: E402, S603, S606, T201 - a program of its own, with our own argument lists
 
-from __future__ import annotations
-
 import json
 import os
 import ssl

@@ -1,7 +1,5 @@
 """A worker that measures hvac; with a name, a program that reads that entry and ends.  Arguments: SERVICE [NAME]."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -2,8 +2,6 @@
 
 # ruff: noqa: E402 - a program of its own
 
-from __future__ import annotations
-
 import shutil
 import sys
 import time

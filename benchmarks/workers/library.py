@@ -1,7 +1,5 @@
 """A worker that measures this library on one store.  Arguments: STORE SERVICE SIZE KIND…."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import ExitStack
 from functools import cache

@@ -1,7 +1,5 @@
 """A worker that measures one of the vault's peers, with a thousand entries.  Arguments: MODULE FILE PHRASE SERVICE."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from itertools import cycle

@@ -1,7 +1,5 @@
 """The asyncio API: ``from factorywager import secrets``. Methods return awaitables."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TYPE_CHECKING, TypeVar

@@ -1,7 +1,5 @@
 """The blocking API: ``from factorywager.blocking import secrets``. It never imports asyncio."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, TypeVar

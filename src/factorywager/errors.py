@@ -39,8 +39,6 @@ Where ``Bun.secrets`` defines an error code, the same code is used here. Message
 never contain its value. ``hint`` suggests what to do next.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

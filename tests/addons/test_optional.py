@@ -1,7 +1,5 @@
 """The core's commands work in an installation that has no ``addons/``."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 Bun checks before it looks for a keyring, so this needs none.  Where ours differs on purpose the row says how.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from typing import Any, NamedTuple

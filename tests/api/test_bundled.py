@@ -1,7 +1,5 @@
 """Applications that carry their modules with them, as PyInstaller and its like build them."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

@@ -4,8 +4,6 @@ The times are in the benchmarks; here is what keeps them.  To enter a function, 
 0.1 µs, and two to three times as long right after the wait for a daemon (CPython 3.11, benchmarks/README.md).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Every verb, in every call form, with every argument of every wrong type: the errors are the library's own."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import itertools

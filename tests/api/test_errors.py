@@ -1,7 +1,5 @@
 """The error hierarchy: codes, exit statuses and messages, and that it matches the diagram in its module's docstring."""
 
-from __future__ import annotations
-
 import copy
 import inspect
 import pickle

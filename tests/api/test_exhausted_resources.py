@@ -1,7 +1,5 @@
 """The library when file descriptors, threads, memory or modules are unavailable."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

@@ -1,7 +1,5 @@
 """`get_or_create` creates a value once, and all concurrent callers get the stored value."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import threading

@@ -1,7 +1,5 @@
 """`HybridConfig` asks the store, then each environment variable, and names every place that had no value."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """`migrate_from_env_file` stores the Bun.secrets guide's variables, and the guide's classes read them."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Non-UTF-8 values: errors name the entry and are caught like other failures; warnings point at the caller's line."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os

@@ -1,7 +1,5 @@
 """`SecretsManager` and `HybridConfig` keep to the service of their `Secrets`."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.blocking import HybridConfig, Secrets, SecretsManager

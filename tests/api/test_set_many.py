@@ -1,7 +1,5 @@
 """What `set_many` says when only some of the entries could be stored."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A traceback that shows local variables has no value in any frame of the library, whatever verb it was passed to."""
 
-from __future__ import annotations
-
 import asyncio
 import traceback
 from collections.abc import Callable

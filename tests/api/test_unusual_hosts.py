@@ -1,7 +1,5 @@
 """A program's odd surroundings: strange streams, no home, no asyncio, no poll, strange numbers."""
 
-from __future__ import annotations
-
 import io
 import os
 import select

@@ -1,7 +1,5 @@
 """The scripts in `.ci/`: the paths that they name, and the results of `.ci/full`."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 ruff's limits count only statements, so they push the next decision into an expression. This check counts every form.
 """
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

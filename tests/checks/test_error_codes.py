@@ -3,8 +3,6 @@
 A new store adds one `Native` to `STORES`; a store with a ``translate.py`` that is not in the table is a failure.
 """
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Callable, Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 tests/rules/test_advice.py runs the advice for everyday problems.
 """
 
-from __future__ import annotations
-
 import ast
 import functools
 import re

@@ -1,7 +1,5 @@
 """What an editor shows for the library's main names, from pyright's language server."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

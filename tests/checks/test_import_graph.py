@@ -1,7 +1,5 @@
 """The exceptions in import-linter and the circles between files may only shrink."""
 
-from __future__ import annotations
-
 import tomllib
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Only designated modules open files and start programs."""
 
-from __future__ import annotations
-
 import ast
 
 import pytest

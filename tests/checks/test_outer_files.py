@@ -1,7 +1,5 @@
 """The tests read no `.env` or manifest of the developer's, above the checkout or above the temporary folder."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

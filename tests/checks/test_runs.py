@@ -1,7 +1,5 @@
 """What the whole run decides for its tests: the seed, skips for missing programs, and which tests are quick."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

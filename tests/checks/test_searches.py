@@ -1,7 +1,5 @@
 """Only the survey lists a project's folders. import-linter cannot see these calls."""
 
-from __future__ import annotations
-
 import ast
 
 import pytest

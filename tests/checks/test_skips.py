@@ -1,7 +1,5 @@
 """In CI a skip is a failure: shown by running a test that skips, and a module that does, under both rules."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import subprocess

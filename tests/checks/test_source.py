@@ -1,7 +1,5 @@
 """Run the linters, the type checkers and the source conventions as tests, so that pytest covers them."""
 
-from __future__ import annotations
-
 import ast
 import json
 import os

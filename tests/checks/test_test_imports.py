@@ -1,7 +1,5 @@
 """No test file is imported. What test files share is in a helper module beside them, or in a conftest.py."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """No variable of the source has a name that says nothing about its contents."""
 
-from __future__ import annotations
-
 import ast
 
 import pytest

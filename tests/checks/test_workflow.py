@@ -1,7 +1,5 @@
 """Rules for the GitHub workflows. tests/platforms/workflow runs the steps of the CI workflow."""
 
-from __future__ import annotations
-
 import ast
 import os
 import re

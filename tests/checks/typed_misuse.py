@@ -1,7 +1,5 @@
 """Not run: every line that ends with `refused` must be an error to mypy --strict and to pyright, and no other line."""
 
-from __future__ import annotations
-
 import factorywager
 from factorywager import AsyncSecrets, HybridConfig, Secret, Secrets, SecretsManager, blocking
 

@@ -1,7 +1,5 @@
 """Not run: read by mypy --strict and pyright, which must see exactly these types; see also `typed_misuse.py`."""
 
-from __future__ import annotations
-
 from typing import assert_type
 
 from factorywager import (

@@ -1,7 +1,5 @@
 """Messages and hints describe what happened, under the names that the user knows."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

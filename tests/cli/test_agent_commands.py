@@ -1,7 +1,5 @@
 """Which commands work under `fw agent run`, and that those show no value."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

@@ -4,8 +4,6 @@ This reads the source, so it also covers messages that are hard to provoke.  It 
 and accepts one that starts with a name, such as a secret's.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Every spelling of a command does the same, and the guards hold for each."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

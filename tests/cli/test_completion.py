@@ -1,7 +1,5 @@
 """TAB, as bash, zsh and fish press it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A dry run changes nothing, and refuses what the real run refuses: every command of the registry that writes."""
 
-from __future__ import annotations
-
 import gzip
 import os
 import sys

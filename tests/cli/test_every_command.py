@@ -1,7 +1,5 @@
 """Every registered command accesses the vault through the middleware chain, once for each operation."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every command again, one after another, in the setting of `well_used`: from the root, and from an app's folder."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The everyday commands from start to end, on the default store."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.printenv import PRINTENV

@@ -1,7 +1,5 @@
 """What commands report when a store fails partway."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What `fw help` and `--help` print."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

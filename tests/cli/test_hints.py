@@ -1,7 +1,5 @@
 """Messages and help name commands as `fw help` does, not by a hidden alias."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

@@ -3,8 +3,6 @@
 The times are in the benchmarks; here is the list, which is the same on every machine.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

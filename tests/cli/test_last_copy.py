@@ -1,7 +1,5 @@
 """No command moves a secret into a store that forgets it."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.stores.memory import ProcessMemory

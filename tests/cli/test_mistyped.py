@@ -1,7 +1,5 @@
 """Mistyped commands, options, choices and secret names get a suggestion; a possible secret is never repeated."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

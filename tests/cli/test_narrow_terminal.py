@@ -1,7 +1,5 @@
 """What commands show a person on a terminal of 80 columns, in a project with names of a usual length."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A name that matches nothing, and options that contradict each other, are rejected rather than ignored."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

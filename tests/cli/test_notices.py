@@ -1,7 +1,5 @@
 """The vault fallback notice is shown once per user; the library's hints, and their command-line spelling."""
 
-from __future__ import annotations
-
 import ast
 import re
 import warnings

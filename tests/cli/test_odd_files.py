@@ -1,7 +1,5 @@
 """Files that are too large, or have odd names or contents, get exact messages and commands."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """TAB in real PowerShell."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

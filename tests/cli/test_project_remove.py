@@ -1,7 +1,5 @@
 """`project remove` is the opposite of `project add`: it edits the manifest, and deletes no value."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

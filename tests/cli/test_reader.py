@@ -1,7 +1,5 @@
 """Typed options: how an argument list is read, and that nothing that was typed is repeated."""
 
-from __future__ import annotations
-
 import argparse
 
 import pytest

@@ -1,7 +1,5 @@
 """docs/reference covers every command, option and exit status, and the schema of every JSON document."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Property tests of the commands' building blocks: database URLs, value validation and output escaping."""
 
-from __future__ import annotations
-
 from urllib.parse import unquote, urlsplit
 
 import pytest

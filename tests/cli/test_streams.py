@@ -1,7 +1,5 @@
 """Pipes, bytes, signals and bugs: what holds for every command."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

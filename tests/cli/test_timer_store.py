@@ -1,7 +1,5 @@
 """A timer reads the store that its installation read, or is not installed."""
 
-from __future__ import annotations
-
 import json
 import plistlib
 import re

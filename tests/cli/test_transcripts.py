@@ -1,7 +1,5 @@
 """Transcripts of commands and their output; see ``harness/command_line.py``."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

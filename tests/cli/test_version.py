@@ -1,7 +1,5 @@
 """`fw version` in a checkout. tests/packaging and tests/docs/start/test_installers.py test the wheels."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

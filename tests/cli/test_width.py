@@ -1,7 +1,5 @@
 """What is shown fits terminals of 40 to 200 columns; colours, and what `list` prints."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

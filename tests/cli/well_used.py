@@ -1,7 +1,5 @@
 """A well-used setting: a monorepo with a team file, a profile, a protected secret, a backup and the audit log on."""
 
-from __future__ import annotations
-
 from harness.backups import KEY, PUBLIC
 from harness.team import SOMEBODY
 from rules.situations import make_value, write_project

@@ -1,7 +1,5 @@
 """Real programs beside a package index, and a vault that they share with the test."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

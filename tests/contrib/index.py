@@ -1,7 +1,5 @@
 """`Index`: a package index on the loopback that serves one package, to one user only."""
 
-from __future__ import annotations
-
 import io
 import zipfile
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """What a handler writes with `RedactingFilter`, beside what it writes without one."""
 
-from __future__ import annotations
-
 import io
 import logging
 import re

@@ -1,7 +1,5 @@
 """login, logout and whoami in a program of ten lines, made with Click and with Typer."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """A real Django project whose settings are in the store."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What python-dotenv does with a .env file, ours does too; references are followed besides."""
 
-from __future__ import annotations
-
 import inspect
 import io
 import os

@@ -1,7 +1,5 @@
 """The guide's application, served; and background tasks."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The blocking facade in a program whose threads are greenlets, as with ``gunicorn -k gevent`` and Locust."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

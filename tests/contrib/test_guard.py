@@ -1,7 +1,5 @@
 """One call guards everything that logging and Python itself write, whatever is configured afterwards."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

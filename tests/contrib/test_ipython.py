@@ -1,7 +1,5 @@
 """Real notebooks in a real kernel, and what is saved in them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import nbformat

@@ -1,7 +1,5 @@
 """The backend beside python-keyring's own, and under the programs that ask it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

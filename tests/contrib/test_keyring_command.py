@@ -1,7 +1,5 @@
 """The replacement for the `keyring` command, compared with python-keyring's own, and called by pip and uv."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

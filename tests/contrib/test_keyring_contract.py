@@ -1,7 +1,5 @@
 """python-keyring's own tests of a backend, unchanged, over every store."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """No stored value gets into a log, through whichever part of a record it comes."""
 
-from __future__ import annotations
-
 import io
 import json
 import logging

@@ -1,7 +1,5 @@
 """Libraries whose formatters need more of a record than its message, each set up as its documentation shows."""
 
-from __future__ import annotations
-
 import inspect
 import io
 import json

@@ -1,7 +1,5 @@
 """`AsyncSecrets` on loops that are not asyncio's own."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

@@ -1,7 +1,5 @@
 """An object reaches a formatter unchanged only if it cannot show a secret."""
 
-from __future__ import annotations
-
 from collections import UserDict
 from enum import Enum
 

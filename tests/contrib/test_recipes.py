@@ -1,7 +1,5 @@
 """The manual's Django and FastAPI recipes connect to the right database of a real PostgreSQL server."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Whatever an object is, no text that a formatter could write of it has a value, and the object stays as it is."""
 
-from __future__ import annotations
-
 import copy
 import json
 import os

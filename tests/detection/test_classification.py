@@ -1,7 +1,5 @@
 """What is proposed as a secret and what is left as configuration; every known token's shape, met and missed."""
 
-from __future__ import annotations
-
 import re
 import string
 from functools import partial

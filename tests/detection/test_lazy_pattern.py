@@ -1,7 +1,5 @@
 """Every match of an expression has its marks, so that no match is missed for the lack of one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

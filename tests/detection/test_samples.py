@@ -1,7 +1,5 @@
 """Only a value that everybody knows is a default password, and only a real token of an issuer counts as issued."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.detection.samples import has_issued_token, is_default_password

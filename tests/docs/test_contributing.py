@@ -1,7 +1,5 @@
 """The example of a test in CONTRIBUTING.md."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

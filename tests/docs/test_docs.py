@@ -1,7 +1,5 @@
 """The documentation is run, and held against the code."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import re

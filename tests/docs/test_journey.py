@@ -1,7 +1,5 @@
 """`harness.pages.journey` reads a page's examples, and notices when the output differs from them."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.pages.journey import Command, Edit, effort, read_steps

@@ -1,7 +1,5 @@
 """The terminal examples of the pages on concepts, the library and stores, followed as they are written."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The page of limits has the numbers that the code enforces."""
 
-from __future__ import annotations
-
 import re
 from importlib import import_module
 from operator import attrgetter

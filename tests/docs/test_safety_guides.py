@@ -1,7 +1,5 @@
 """The guides on checking, protecting, scanning, rotating, backing up and auditing show what the terminal shows."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

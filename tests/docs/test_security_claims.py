@@ -1,7 +1,5 @@
 """Each claim of SECURITY.md has a row in security-tests.md, whose tests exist and run in CI."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

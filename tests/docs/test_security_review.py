@@ -1,7 +1,5 @@
 """SECURITY-REVIEW.md names code that exists, and gives its size."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Every shell block of the documentation is typed, line by line; the few that cannot be are named, with the reason."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

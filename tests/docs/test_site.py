@@ -1,7 +1,5 @@
 """The documentation's site: every page is in it, and the tables of tools and formats are whole."""
 
-from __future__ import annotations
-
 import re
 import runpy
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs a flow with each driver."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

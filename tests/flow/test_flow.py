@@ -1,7 +1,5 @@
 """The two drivers, the deadline, the gate and the workers: one body, two worlds, and no wait without an end."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

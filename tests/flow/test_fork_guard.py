@@ -1,7 +1,5 @@
 """A fork and the stretches that it must not cut in two: it waits for them, and for imports under way."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """`run_in_slices`: a computation that can be watched and canceled, and is closed on every path."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Real docker compose, from the wheel that ships the binary: what it reads in a file of a service's ``env_file``."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Damage: files after a few random changes, and what reading one has to come to, whatever it is."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -3,8 +3,6 @@
 https://keepass.info/help/kb/kdbx.html, for AES-256, gzip, and a key that is hardly stretched.
 """
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import hmac

@@ -1,7 +1,5 @@
 """Real Node and npm, from the wheel that ships them: one process answers all questions of a test run."""
 
-from __future__ import annotations
-
 import atexit
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """`PostgresDouble`: asks everybody for a password, as PostgreSQL's protocol 3 has it, and lets nobody in."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`RegistryDouble`: stands for a package registry on the loopback, and keeps the Authorization it was sent."""
 
-from __future__ import annotations
-
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 from typing import Any

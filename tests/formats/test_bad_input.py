@@ -1,7 +1,5 @@
 """Damaged files of every format: a right result or a clear error with the file's name, and never much time."""
 
-from __future__ import annotations
-
 import random
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A remark warns where Node, Bun or docker compose read a .env file unlike python-dotenv. All of them are run."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

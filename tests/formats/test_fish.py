@@ -1,7 +1,5 @@
 """Values in a fish script that cannot be replaced."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.formats import fish

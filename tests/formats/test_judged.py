@@ -1,7 +1,5 @@
 """What a format knows of a value besides the value: that it is a secret, the name beside it, and what makes it."""
 
-from __future__ import annotations
-
 import base64
 import json
 import tomllib

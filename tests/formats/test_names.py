@@ -1,7 +1,5 @@
 """A secret is never a name: what a key, a remark or an error shows comes from where the format defines a name."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every value of every format: read as its tool reads it, and rewritten so that the tool reads just that, exactly."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

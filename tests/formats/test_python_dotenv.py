@@ -1,7 +1,5 @@
 """Loading python-dotenv's parsers alone does not disturb a program's own use of the package."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

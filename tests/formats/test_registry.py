@@ -1,7 +1,5 @@
 """Which format a path has, and the formats' names."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import ArgumentValueError

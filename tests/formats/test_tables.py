@@ -1,7 +1,5 @@
 """Tables as password managers, browsers, spreadsheets and people write them: one column with passwords is enough."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

@@ -1,7 +1,5 @@
 """For each format a file as people have them, the tool's own reading of any such file, and which texts it can hold."""
 
-from __future__ import annotations
-
 import configparser
 import json
 import netrc

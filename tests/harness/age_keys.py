@@ -1,7 +1,5 @@
 """Create keys and encrypted files with the real `age`, `age-keygen` and `ssh-keygen`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -6,8 +6,6 @@ with Workstation(tmp_path) as machine:
     assert not machine.model.has_seen(TOKEN)
 """
 
-from __future__ import annotations
-
 import json
 import os
 import socket

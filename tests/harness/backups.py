@@ -1,7 +1,5 @@
 """A backup for tests of commands, and the key that opens it."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.formats.age.keys import PrivateKey

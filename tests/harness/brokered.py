@@ -4,8 +4,6 @@
 this machine for each server's name; any other name is an error for the broker.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import http.server

@@ -1,7 +1,5 @@
 """`Bun`: real Bun.secrets, one process for a list of calls."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

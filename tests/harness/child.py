@@ -1,7 +1,5 @@
 """Programs in a process of their own: for globals, forks, memory, and an environment that is not the test's."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

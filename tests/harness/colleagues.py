@@ -1,7 +1,5 @@
 """`Colleague`: a user with a clone of a team's repository; `found_team` makes three who share two profiles."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from rules.user import User

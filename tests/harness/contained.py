@@ -4,8 +4,6 @@
 command must not have: a key in a session keyring of its own, and the file OUTSIDE as descriptor 9.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

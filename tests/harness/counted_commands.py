@@ -4,15 +4,13 @@
 ``python -m harness.counted_commands FILE ARGUMENTS`` writes the counts of one command to a file.
 """
 
-from __future__ import annotations
-
 import cProfile
 import functools
 import inspect
-from annotationlib import Format
 import json
 import math
 import sys
+from annotationlib import Format
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests name no store, as users do. Without a keyring they get the vault, and these functions keep that quiet."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping

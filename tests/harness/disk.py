@@ -1,7 +1,5 @@
 """A file system with hardly any room, and how it gets full."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The blocking and the asyncio driver, as functions that run a flow."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -3,8 +3,6 @@
 Each function takes values and returns forms, in the same order.  A program is started once for all values.
 """
 
-from __future__ import annotations
-
 import base64
 import csv
 import html

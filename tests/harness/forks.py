@@ -1,7 +1,5 @@
 """Children of the test itself, and how they die: for work that is killed at a step of its own code."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

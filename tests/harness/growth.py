@@ -1,7 +1,5 @@
 """Checks of how memory and processor time grow, which depend neither on earlier tests nor on the machine's speed."""
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import time

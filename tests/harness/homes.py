@@ -1,7 +1,5 @@
 """Another home directory, on every system."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

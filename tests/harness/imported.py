@@ -1,7 +1,5 @@
 """`Project`: a small repository in which a real loader runs before `fw import`, and under `fw run` after it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterable, Mapping, Sequence

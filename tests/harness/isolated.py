@@ -8,8 +8,6 @@ Servers are threads of the test; only their sockets are inside.  Commands run in
 machine has its own process IDs, so everything that a command leaves running ends with it.  Files are the host's.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket

@@ -3,8 +3,6 @@
 With ``complete``, the keyring offers no partial listings of the whole store.
 """
 
-from __future__ import annotations
-
 import runpy
 import sys
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 The servers are mocks inside an `Isolated` machine.  Each records the credentials that reach it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

@@ -1,7 +1,5 @@
 """For each loader, the files by which a real project shows that it uses it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """`overview`: made-up entries of a made-up project, for pictures and for tests of what shows them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """A search of a process's whole memory, through /proc/PID (proc(5)): what an attacker with ptrace would see."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

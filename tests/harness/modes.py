@@ -1,7 +1,5 @@
 """File modes, for tests that also check something else. Windows has access lists instead."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

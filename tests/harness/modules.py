@@ -1,7 +1,5 @@
 """`import_all`: load every module, before a test becomes a user who may not read where they are installed."""
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 from contextlib import suppress

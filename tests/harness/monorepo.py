@@ -1,7 +1,5 @@
 """Repositories with any number of apps or files, for the tests and benchmarks of how commands scale."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

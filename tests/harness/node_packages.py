@@ -1,7 +1,5 @@
 """Install Node packages in the versions of a folder's bun.lock."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

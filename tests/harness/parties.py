@@ -1,7 +1,5 @@
 """`Party`: a program that keeps secrets, as a writer and as a reader: who takes part in the interop tables."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol

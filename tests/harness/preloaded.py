@@ -8,8 +8,6 @@ One thing is not as for users: a passphrase is cheap (`cheap_header`).  Each com
 The tests of the vault's key modes have the real cost.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import ctypes

@@ -1,7 +1,5 @@
 """`printenv` and `env -0`, which Windows lacks."""
 
-from __future__ import annotations
-
 import sys
 from typing import Final
 

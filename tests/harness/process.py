@@ -1,7 +1,5 @@
 """`Process`: a program under test, with its lines collected as they come and a bound on every wait."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import threading

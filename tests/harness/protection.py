@@ -4,8 +4,6 @@ protect(VaultStore(home), "com.example.shop", "stripe-key", "made-up")
 operations = Operations(store, unlocker=make_unlocker(prompts := []))
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """`PythonProject`: an imported Python project with a virtual environment, for the tests of `fw integrate python`."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

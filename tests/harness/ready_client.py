@@ -2,8 +2,6 @@
 has them.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

@@ -1,7 +1,5 @@
 """Copies of this project with a known commit, and what their builds contain."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import zipfile

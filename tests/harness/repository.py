@@ -1,7 +1,5 @@
 """`Repository`: a `BrokerProject` under git, in which the same script can run inside and outside the sandbox."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """`closure`: what an installation has, by the metadata of packages."""
 
-from __future__ import annotations
-
 import tomllib
 from importlib.metadata import distribution
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`Runner`: how a test runs `fw` and git. A command must exit with 0, unless the test names another status."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """`Sandbox`: a place like a container: file systems and an identity of its own, for some commands."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """`screen`: the application of `fw ui` over made-up data; `driven`, which runs a test in it."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """`Shell`: bash on a terminal of 80 columns and 24 lines, in which a test types lines and reads what they show."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`trees`: the library's modules as syntax trees, parsed once for all tests of a process that look at them."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Mapping

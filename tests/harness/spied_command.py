@@ -3,8 +3,6 @@
 ``python -m harness.spied_command REPORT COMMAND…`` writes a JSON document into the file REPORT.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

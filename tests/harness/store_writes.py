@@ -1,7 +1,5 @@
 """Check that a store keeps a value that somebody else has written, and reports a write that has failed."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from unittest.mock import patch
 

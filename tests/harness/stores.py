@@ -1,7 +1,5 @@
 """The stores that every suite runs over, and how a test opens each."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 `pair` has a project whose entries are kept in step with that team's file.
 """
 
-from __future__ import annotations
-
 import pyrage
 
 from .command_line import CommandLine

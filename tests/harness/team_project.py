@@ -1,7 +1,5 @@
 """`create_team_project`: a well-used project of any size, for the tests and benchmarks of how commands scale."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """How long something may take: the promise under test is that nothing waits for ever."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """What the tests of HTTP share: a request that carries a secret, and errors that must not show it."""
 
-from __future__ import annotations
-
 import socket
 import traceback
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`counted`: how many of this library's functions something enters, which is the same on every machine."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections import Counter

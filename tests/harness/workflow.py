@@ -1,7 +1,5 @@
 """Runs steps of the GitHub workflow as a runner does: in the Darwin-like Python, under Wine, or on Linux."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

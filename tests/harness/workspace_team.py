@@ -1,7 +1,5 @@
 """A pnpm workspace that Alice has imported, and a team that shares its secrets."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

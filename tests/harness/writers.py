@@ -1,7 +1,5 @@
 """Other keepers of secrets, really run: python-keyring, keytar, keyring-rs; and go-keyring's form, written raw."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The rules of ``.gitignore`` files, with git itself as the measure, and with rules that were made to take for ever."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A mask hides every private number of a key that openssl converts, and leaves its public key alone."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Who else has a login, in whatever form, and what becomes of that text when the login changes."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.detection.login import Login

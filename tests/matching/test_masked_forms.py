@@ -1,7 +1,5 @@
 """Which spellings of a value are masked, as docs/reference/scanning.md lists them."""
 
-from __future__ import annotations
-
 import codecs
 from base64 import b64encode, encodebytes, urlsafe_b64encode
 from urllib.parse import quote

@@ -1,7 +1,5 @@
 """What the mask hides depends on the bytes only: not on how they are cut, and not on the writer's pauses."""
 
-from __future__ import annotations
-
 import random
 import re
 import sys

@@ -1,7 +1,5 @@
 """What a masker writes at each moment, compared with a brute-force model of the rules in its docstring."""
 
-from __future__ import annotations
-
 import random
 import re
 from collections.abc import Sequence

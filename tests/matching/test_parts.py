@@ -1,7 +1,5 @@
 """The secrets within a value are found, and replaced so that the format's own reader sees nothing else change."""
 
-from __future__ import annotations
-
 import configparser
 import ctypes
 import io

@@ -1,7 +1,5 @@
 """The page on forms promises these kinds and parts of a value, and each one is found."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from pathlib import Path
 from typing import Final

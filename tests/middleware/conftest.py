@@ -1,7 +1,5 @@
 """A cache over a watched memory store, with a clock that the test sets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Advice on values that look like configuration, and none on credentials that resemble it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The cache over the memory store: what it gives, until when, and that no entry ever gets another one's value."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """The cache among threads, forks and late signals: no entry gets another one's value, and no reader an older one."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Every verb that deletes a secret tells backups that it is not lost, and no other verb does."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

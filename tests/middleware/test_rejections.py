@@ -1,7 +1,5 @@
 """Writes that are rejected because they would lose a secret or its key."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

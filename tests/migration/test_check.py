@@ -1,7 +1,5 @@
 """`check`, `setup` and `explain`: problems have a position, missing values are asked for, and no value is shown."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

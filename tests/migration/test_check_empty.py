@@ -1,7 +1,5 @@
 """`check` warns about the empty string that GitHub passes for a secret that does not exist."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

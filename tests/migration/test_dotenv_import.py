@@ -1,7 +1,5 @@
 """`migrate` hands a project's dotenv file to the import, and never lets tests get development's value unnoticed."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """What a newcomer types first works, or leads to a command that does."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

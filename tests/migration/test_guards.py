@@ -1,7 +1,5 @@
 """Both sides of the conditions that let a migration or its undo read, overwrite or write a value."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """When `import` and `setup` offer a start hook or leave out `fw run`, and when an undo turns the hook off."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

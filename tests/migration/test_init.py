@@ -1,7 +1,5 @@
 """`init` and `add`: what a file of names is made of, that no value is in it, and that files stay as they are."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which files `init` reads: those that others include, and no former state of one; and what many lines cost."""
 
-from __future__ import annotations
-
 import cProfile
 import re
 import tomllib

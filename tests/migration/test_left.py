@@ -1,7 +1,5 @@
 """What a migration leaves, and what it says about it."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

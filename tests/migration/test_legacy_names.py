@@ -3,8 +3,6 @@
 That version called the entry of DATABASE_PASSWORD ``db-password`` in every service.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.blocking import HybridConfig, Secrets

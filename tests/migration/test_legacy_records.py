@@ -1,7 +1,5 @@
 """Migrations of version 1.3.8 can be listed, undone, resumed and forgotten, whenever they were killed."""
 
-from __future__ import annotations
-
 import random
 import signal
 from itertools import count

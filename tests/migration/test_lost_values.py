@@ -1,7 +1,5 @@
 """A keyring that died during a write leaves an entry without a value; the file still has it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

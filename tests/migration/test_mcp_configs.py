@@ -3,8 +3,6 @@
 The tests start each server as an agent would; see also tests/addons/sandbox/agents.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Undoing a migration of a file that was changed since: the values come back, and the changes stay."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import pytest

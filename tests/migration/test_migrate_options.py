@@ -1,7 +1,5 @@
 """Options of `migrate`: invalid ones are rejected before any change, and no action affects another folder."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -4,8 +4,6 @@ The real ``op`` needs an account, so these tests use a mock.  It follows the doc
 error messages that users of op 2 have published.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """After `import`, a program that `run` starts has the variables that it had before, whatever its files look like."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

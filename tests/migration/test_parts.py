@@ -1,7 +1,5 @@
 """A repository of several projects: each folder's programs get the values of its own `.env` file."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """Who may use a file that comes back: never more than could before, whatever became of the file meanwhile."""
 
-from __future__ import annotations
-
 import os
 import stat
 import struct

@@ -1,7 +1,5 @@
 """A migration and the project's file: one service, no line that a program takes for a value, and the way back."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What earlier migrations have left in a `.env` file: references in the place of values, and in comments."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """A migration stops, and changes nothing, where going on would lose or change a value."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import ConflictError, CorruptError, NotFoundError

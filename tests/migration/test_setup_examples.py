@@ -1,7 +1,5 @@
 """In a clone, `fw setup` copies the example that `fw run` names, also if the project has only the file of a mode."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """Outside a project `migrate` stores in the shared service, and never over another folder's value."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

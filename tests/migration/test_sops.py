@@ -1,7 +1,5 @@
 """Files that the real sops has encrypted: `import` and `migrate` get the values of ``sops exec-env``."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

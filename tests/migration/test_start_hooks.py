@@ -1,7 +1,5 @@
 """`import` and `setup` offer the start hooks, and `check` and `doctor` say when one has stopped working."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

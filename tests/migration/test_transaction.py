@@ -1,7 +1,5 @@
 """A value leaves its file only after a new connection has read it back, and a failed migration leaves no draft."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Mapping, Sequence

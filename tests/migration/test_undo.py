@@ -1,7 +1,5 @@
 """Undoing gives back what was there, reaches no other project, and never destroys what is newer."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import signal

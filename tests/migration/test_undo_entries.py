@@ -1,7 +1,5 @@
 """An undo removes or restores an entry only if no value is lost and no other file needs it, and says which it did."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

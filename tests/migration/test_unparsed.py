@@ -1,7 +1,5 @@
 """The lines that `import` writes are not searched for secrets, unlike anything that the user adds to them."""
 
-from __future__ import annotations
-
 from unittest.mock import Mock
 
 import pytest

@@ -1,7 +1,5 @@
 """What `migrate` writes, `HybridConfig` finds: by the same name, and in the same variable where there is no store."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.blocking import HybridConfig, Secrets

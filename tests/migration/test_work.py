@@ -1,7 +1,5 @@
 """How much a migration does: a file is parsed as often as its proof needs, and no more."""
 
-from __future__ import annotations
-
 import sys
 from types import FrameType
 

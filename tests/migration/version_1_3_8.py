@@ -5,8 +5,6 @@ bytes of each file; ``ID/former/NAME``, the value that an entry had before; and 
 fingerprint was HMAC-SHA256 of ``value`` or ``file``, a NUL, and the bytes.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import json

@@ -1,7 +1,5 @@
 """What the tests of migrations share: a file of many values, the verbs on any store, and how a process dies."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The memory that values rest in: what leaves it, what stays in it, and who can see it."""
 
-from __future__ import annotations
-
 import gc
 import os
 import random

@@ -1,7 +1,5 @@
 """The folders on Windows for a process without LOCALAPPDATA. platforms/wine has real vaults in them."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from types import SimpleNamespace

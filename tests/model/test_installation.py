@@ -1,7 +1,5 @@
 """The hint for a missing package names a command that works here; no public index has this package."""
 
-from __future__ import annotations
-
 import importlib.metadata
 import json
 import shlex

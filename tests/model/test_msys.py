@@ -1,7 +1,5 @@
 """Git Bash is told to leave alone each value that it would take for a path. platforms/wine has the real one."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

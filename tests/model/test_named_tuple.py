@@ -1,7 +1,5 @@
 """`model.named_tuple.NamedTuple` behaves like `typing.NamedTuple`, which every test here asks as well."""
 
-from __future__ import annotations
-
 import copy
 import inspect
 import pickle

@@ -1,7 +1,5 @@
 """Which names an entry can have: one rule for the facades, the command line and references."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 import pytest

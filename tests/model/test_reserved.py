@@ -1,7 +1,5 @@
 """Which services belong to the program itself, and that their names stand in one file."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`Secret`: shown by nothing but ``reveal`` and ``lease``, gone when wiped, useless in a forked child."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import io

@@ -1,7 +1,5 @@
 """Slots of locked memory that many values share: whose they are, what they hold, when they are used again."""
 
-from __future__ import annotations
-
 import gc
 import mmap
 import os

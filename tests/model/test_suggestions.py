@@ -1,7 +1,5 @@
 """Suggestions for mistyped names."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.model.suggestions import suggest_name

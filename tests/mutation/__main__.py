@@ -1,7 +1,5 @@
 """Try a sample of mutants in this checkout, print those that no test notices, and fail if they are too many."""
 
-from __future__ import annotations
-
 import argparse
 import difflib
 import sys

@@ -1,7 +1,5 @@
 """The source files that are mutated, and the folders of the tests that should notice."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Draw a sample of Cosmic Ray's mutations: the same number from each area, and at most one for each place in a file."""
 
-from __future__ import annotations
-
 import ast
 import itertools
 import random

@@ -1,7 +1,5 @@
 """Run chosen tests in a new pytest. This module is also its plugin, which selects the tests and logs their outcomes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

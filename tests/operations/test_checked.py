@@ -1,7 +1,5 @@
 """A checked write fails if the store does not return the value."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import PlatformError

@@ -1,7 +1,5 @@
 """Everything that a facade can do passes the chain exactly once, cached reads included."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import threading

@@ -1,7 +1,5 @@
 """The partial listings answer as a listing of the whole service does, on the real GNOME Keyring."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import UTC, datetime
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """The chain round a store: links refuse before the store is asked, and nothing afterwards changes the outcome."""
 
-from __future__ import annotations
-
 import asyncio
 import warnings
 from collections.abc import Callable

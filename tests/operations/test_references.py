@@ -1,7 +1,5 @@
 """References: written and read back, followed to the value, and never for ever."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from urllib.parse import unquote

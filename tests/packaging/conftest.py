@@ -1,7 +1,5 @@
 """The wheel that users install, built and installed once."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import venv

@@ -1,7 +1,5 @@
 """`hatch_build.py`: the commit that a build records, and the description that a package index shows."""
 
-from __future__ import annotations
-
 import email
 import os
 import re

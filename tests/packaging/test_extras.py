@@ -1,7 +1,5 @@
 """Each extra has all that it needs: its part of the library works beside nothing else."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Runtime dependencies have permissive licences, except for one extra, which is documented."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What CI and a release install: locked with hashes, and in sync with pyproject.toml."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

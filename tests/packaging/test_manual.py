@@ -1,7 +1,5 @@
 """The manual pages are those of the code, man and mandoc read them without a complaint, and the wheel carries them."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import zipfile

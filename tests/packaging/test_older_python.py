@@ -1,7 +1,5 @@
 """Installations where the default Python is older than the package requires."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The wheel that users install: built, installed into a fresh environment, and run there."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """A provider in a wheel of its own: the one of docs/guides/providers.md, built, installed and used."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The README's test command on the simulated Mac and under Wine. The whole runs test the last commit."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

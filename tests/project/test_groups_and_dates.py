@@ -1,7 +1,5 @@
 """Rules over several declarations, values that a person types at each run, and dates at which values are due."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """JSON that a start reads on its way does not stop it. Each command has a new interpreter, with nothing imported."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

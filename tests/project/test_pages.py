@@ -1,7 +1,5 @@
 """The examples in the guides to importing, running and configuring a project, run as they are written."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

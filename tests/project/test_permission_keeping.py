@@ -1,7 +1,5 @@
 """A project stays allowed when `set` declares a variable in its manifest."""
 
-from __future__ import annotations
-
 from harness.command_line import CommandLine
 
 MANIFEST = """\

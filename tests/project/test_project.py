@@ -1,7 +1,5 @@
 """Which manifests apply to a directory, and when the compiled manifest's cache is invalidated."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

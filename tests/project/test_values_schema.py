@@ -1,7 +1,5 @@
 """The schema of a project's values holds exactly what `kinds` makes of their texts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

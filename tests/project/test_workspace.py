@@ -1,7 +1,5 @@
 """An app is a folder with a manifest, whether ``members`` lists it or not."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A dry run refuses what the real run refuses because its records have no place."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

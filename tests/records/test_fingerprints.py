@@ -1,7 +1,5 @@
 """One class of fingerprints, and who may create the key that they are made under."""
 
-from __future__ import annotations
-
 import hmac
 
 import pytest

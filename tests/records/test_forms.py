@@ -1,7 +1,5 @@
 """Every kind of journal converts records of earlier versions and rejects those of later ones."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """A home directory that gets another path, as on a new machine: what was changed there can still be undone."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Compare a test's differences from a release with those that ``changes.toml`` registers."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

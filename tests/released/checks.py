@@ -4,8 +4,6 @@
 answer of today's may say more than the recorded one, but not less, and nothing else.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

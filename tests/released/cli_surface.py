@@ -7,8 +7,6 @@ it.  Options and arguments come from the program, exit statuses and schemas from
 with the release's program, so it imports nothing else but the standard library.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -5,8 +5,6 @@
 All values are made up.
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from pathlib import Path

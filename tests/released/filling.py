@@ -1,7 +1,5 @@
 """`Filling`: a released program at work in an empty home, as its user would have it work."""
 
-from __future__ import annotations
-
 import functools
 import json
 import os

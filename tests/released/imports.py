@@ -1,7 +1,5 @@
 """What a home holds since the program can import a project, back up a store and revoke a value; see `fill.py`."""
 
-from __future__ import annotations
-
 from .checks import DATES, VALUES, Line
 from .filling import Filling
 from .place import MOUNT

@@ -5,8 +5,6 @@ is always at `MOUNT`, in a mount namespace of the program that uses it, and that
 (``machine.c``).
 """
 
-from __future__ import annotations
-
 import lzma
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """What a home holds since the program knows projects, rotation, teams and the audit log; see `fill.py`."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import tempfile

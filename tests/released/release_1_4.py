@@ -1,7 +1,5 @@
 """Add the data that 1.4.0 introduced to a home; see `fill.py`."""
 
-from __future__ import annotations
-
 import subprocess
 
 from harness.parts import require

@@ -1,7 +1,5 @@
 """Add the data that 1.5.0 introduced to a home; see `fill.py`."""
 
-from __future__ import annotations
-
 from .checks import BUS, Line
 from .filling import Filling
 from .place import MOUNT

@@ -1,7 +1,5 @@
 """Add the data that 1.6.0 introduced to a home; see `fill.py`."""
 
-from __future__ import annotations
-
 from .checks import Line
 from .filling import Filling
 from .place import MOUNT

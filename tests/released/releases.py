@@ -1,7 +1,5 @@
 """The commits of the releases, oldest first. STORED-FORMATS.md has their versions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

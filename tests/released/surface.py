@@ -6,8 +6,6 @@
 it.  This file also runs with the release's package, so it imports nothing but the standard library.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import re

@@ -1,7 +1,5 @@
 """An audit log that a release wrote opens in every command, even if the release itself could not read it."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.middleware.audit.format.collectors import FORMATTERS

@@ -1,7 +1,5 @@
 """``changes.toml`` excuses only the differences that it lists, and only for as long as they occur."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """What the last release's command line takes and prints is still there: today's takes and prints more, not less."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from .changes import check_differences

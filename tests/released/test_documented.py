@@ -4,8 +4,6 @@ The results were recorded with the released program: `documented/recording.py`. 
 examples start (npm, psql and others) are mocks, which print their arguments and variables.
 """
 
-from __future__ import annotations
-
 import difflib
 import json
 import re

@@ -1,7 +1,5 @@
 """Every stored format has a number: a later one is refused and left as it is, and none means the first."""
 
-from __future__ import annotations
-
 import ast
 import json
 from binascii import crc32

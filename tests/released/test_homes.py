@@ -3,8 +3,6 @@
 Each folder here that has an ``expected.json`` is a release, with a home that its program has filled (`fill.py`).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Today's program and a released one, in turns on one home: neither loses what the other has written or repaired."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

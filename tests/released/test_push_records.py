@@ -1,7 +1,5 @@
 """Push records that 1.5.0 wrote, which have no destination, and today's records in 1.5.0."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

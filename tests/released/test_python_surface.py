@@ -1,7 +1,5 @@
 """What the last release's manual lets Python programs use is still there: today's may have more, not less."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The releases that know no restricted profiles, in a team that has one."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

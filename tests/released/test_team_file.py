@@ -1,7 +1,5 @@
 """A teammate with the last release shares a team file with one who has this version."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.colleagues import LIVE, found_team

@@ -1,7 +1,5 @@
 """What a command stores is found under the typed name by the library, by a reference and by real Bun."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

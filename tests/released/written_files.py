@@ -3,8 +3,6 @@
 They start whichever version is installed later, so each check runs the written file as its own reader would.
 """
 
-from __future__ import annotations
-
 from .checks import DATES, VALUES, Line
 from .filling import Filling
 from .place import MOUNT

@@ -1,7 +1,5 @@
 """An imported project with a real loader, and commands that change its values."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

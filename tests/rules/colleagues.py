@@ -1,7 +1,5 @@
 """`Colleague`: a member of a small team, with a clone of one repository and a host that is a folder."""
 
-from __future__ import annotations
-
 import re
 
 from .user import User

@@ -4,8 +4,6 @@ The members share one checkout, without git. The host is a folder. The terminal,
 `generated` and `by-hand`, are mocks.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """An imported project with a team, and a clone of it that is not set up."""
 
-from __future__ import annotations
-
 from .situations import write_project
 from .team_offer import commit
 from .user import User

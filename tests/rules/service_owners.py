@@ -1,7 +1,5 @@
 """Two repositories that name one service: its owner, and a stranger or a relative."""
 
-from __future__ import annotations
-
 MINE = "sk-mine8Zx7Cv6Bn5Mm4Qq3"
 THEIRS = "sk-theirs2Kd4Fg6Hj8Lp0"
 MANIFEST = '[project]\nname = "api"\nservice = "local.api"\n[profiles.production]\n[secrets.API_KEY]\n'

@@ -1,7 +1,5 @@
 """Creates and reads the records that are kept under a service's name."""
 
-from __future__ import annotations
-
 import re
 
 from rules.service_owners import MANIFEST, create

@@ -1,7 +1,5 @@
 """`ShopTeam`: Ada shares an imported project, with the profile production, and others clone it."""
 
-from __future__ import annotations
-
 from .user import User
 
 DEV = {"API_KEY": "dev7Qx2Lm9Rt4Kp", "DB_PASSWORD": "dev3Hd8Wn5Zc1Ty", "MAIL_TOKEN": "dev6Bv4Js7Fe2Xu"}

@@ -1,7 +1,5 @@
 """The situations in which every command must mean the same secret. Each changes one part of an imported project."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import threading

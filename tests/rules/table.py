@@ -1,7 +1,5 @@
 """Checks that each command agrees with `fw run` in a list of situations (docs/rules.md)."""
 
-from __future__ import annotations
-
 import traceback
 from contextlib import ExitStack
 

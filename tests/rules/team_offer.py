@@ -1,7 +1,5 @@
 """The values and steps of tests in which `fw set` offers a value to the team."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

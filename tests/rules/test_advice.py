@@ -4,8 +4,6 @@ Each case creates an everyday problem, runs the command that reports it, and pas
 into the same shell. Then the report must no longer show the problem, and `fw run` must deliver the expected values.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

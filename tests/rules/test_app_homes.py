@@ -1,7 +1,5 @@
 """A variable of a workspace has one home, also after it has moved or was split."""
 
-from __future__ import annotations
-
 import tomllib
 
 import pytest

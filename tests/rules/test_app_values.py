@@ -3,8 +3,6 @@
 The apps run under the real npm and Turborepo, with Node's dotenv or python-dotenv.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

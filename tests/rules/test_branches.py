@@ -1,7 +1,5 @@
 """Two branches that each add a secret merge without a conflict, unless the names are neighbours. git is the judge."""
 
-from __future__ import annotations
-
 import tomllib
 
 import pytest

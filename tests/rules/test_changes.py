@@ -3,8 +3,6 @@
 The app is the real python-dotenv. `dotenv_values` stands for the loaders that read only the file.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 

@@ -3,8 +3,6 @@
 The server is a clone in another home directory, and `ssh` is a script that runs its command there.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

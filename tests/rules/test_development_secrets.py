@@ -1,7 +1,5 @@
 """A deployment's profile has only its own secrets, on every computer."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """A password in a URL whose percent-encoded bytes are not UTF-8 is kept exactly, or rejected."""
 
-from __future__ import annotations
-
 import os
 import sys
 from base64 import b64encode

@@ -3,8 +3,6 @@
 The app is the real python-dotenv.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from .changed_values import APPS, NEW, OLD, LeakCheckedUser, answer_at_terminal, each_loader, list_warnings, start_app

@@ -1,7 +1,5 @@
 """Advice with several steps, or with an edit, names the right step first, and the app then gets its value."""
 
-from __future__ import annotations
-
 import re
 import sys
 

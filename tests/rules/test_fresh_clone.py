@@ -1,7 +1,5 @@
 """On a laptop, `fw check --profile production` says whether a fresh clone with production's key will start."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """`fw setup` changes nothing silently for a member with dotenv files. Real loaders give the expected values."""
 
-from __future__ import annotations
-
 import random
 import re
 import shutil

@@ -1,7 +1,5 @@
 """`import --except` leaves a value in its file, and does nothing more."""
 
-from __future__ import annotations
-
 import re
 import sys
 

@@ -1,7 +1,5 @@
 """A member stops using `fw`, comes back, or keeps a value that a removed member knows."""
 
-from __future__ import annotations
-
 import re
 import stat
 import venv

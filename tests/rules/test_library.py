@@ -1,7 +1,5 @@
 """Every call of the library gives what `fw run` gives, and what python-dotenv gave before the import."""
 
-from __future__ import annotations
-
 import io
 import json
 import subprocess

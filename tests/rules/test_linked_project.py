@@ -1,7 +1,5 @@
 """Commands agree on a project that is reached through a symbolic link, or whose home directory is."""
 
-from __future__ import annotations
-
 import pytest
 
 from .user import User

@@ -1,7 +1,5 @@
 """GNOME Keyring loses its files, as after a forgotten login password. The user follows only what `fw` prints."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import sys

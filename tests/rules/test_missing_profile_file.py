@@ -1,7 +1,5 @@
 """Like `fw run`, the library warns if a profile gets development's settings because its own file is missing."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """After `vault init --move-projects`, every command still agrees with `fw run`. With the real GNOME Keyring."""
 
-from __future__ import annotations
-
 import pytest
 
 from . import situations

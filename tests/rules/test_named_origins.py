@@ -1,7 +1,5 @@
 """A command that exports a profile reports every value that is not the profile's own."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import ConflictError

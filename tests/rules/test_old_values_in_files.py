@@ -1,7 +1,5 @@
 """A dotenv file that is imported or restored has a value that has been replaced since."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

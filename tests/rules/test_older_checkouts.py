@@ -1,7 +1,5 @@
 """An older checkout reads, but it never deploys an old value, prunes, or advises either."""
 
-from __future__ import annotations
-
 import pytest
 
 from .colleagues import NEW, OLD, OTHER, PRODUCTION, start_team

@@ -1,7 +1,5 @@
 """Secrets and keys that come from a pipe, or from a file that is no dotenv file, reach the app."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

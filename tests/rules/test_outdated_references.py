@@ -1,7 +1,5 @@
 """An ``fw://`` reference to a copy of a value that the team has replaced gives the team's value."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.ownership.owners import Ownership

@@ -1,7 +1,5 @@
 """A member of the team who is not in a restricted profile gets one plain error for it, and everything else works."""
 
-from __future__ import annotations
-
 import pytest
 
 from .shop_team import DEV, LIVE, PRODUCTION, ShopTeam

@@ -1,7 +1,5 @@
 """`fw list` has a column for each profile, and `fw set` and `fw check` name the deployments that lack a secret."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`fw team push` asks for attention, --force or a commit only where one is needed."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

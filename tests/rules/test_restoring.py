@@ -3,8 +3,6 @@
 `fw ui` has no case of its own, because its keys run these commands. The library is asked to keep a keyring's history.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

@@ -1,7 +1,5 @@
 """Under a deployment's profile, an older checkout has the secrets that the main branch has today."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 

@@ -3,8 +3,6 @@
 The work is counted and not timed. `python benchmarks --only "in a team"` has the times.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -5,8 +5,6 @@ After each step, the app gets the same values in both, or `fw` has named the var
 CI runs only one short scenario, so a guard that a scenario reaches needs a test of its own too.
 """
 
-from __future__ import annotations
-
 import random
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """The files of a deployment's profile: where a new secret's line goes, and what a server's clone gets of them."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

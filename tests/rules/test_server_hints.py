@@ -1,7 +1,5 @@
 """The hints and the start hooks on a server."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import venv

@@ -1,7 +1,5 @@
 """A server is asked for the lines of its profile's secrets, and for no others."""
 
-from __future__ import annotations
-
 import re
 import sys
 

@@ -1,7 +1,5 @@
 """What `fw setup` writes on a server and in a job."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.parts import require

@@ -1,7 +1,5 @@
 """Two repositories that name one service: who may use it, as guides/projects.md promises."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

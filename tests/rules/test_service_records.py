@@ -1,7 +1,5 @@
 """Two repositories that name one service: the records under its name stay with the one that made them."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """A command that succeeds warns if the app or the host will not get what the user expects."""
 
-from __future__ import annotations
-
 import pytest
 
 from .situations import make_value, write_project

@@ -1,7 +1,5 @@
 """A profile without `inherits` is a selected profile like any other, although it is the only active one."""
 
-from __future__ import annotations
-
 import pytest
 
 PRODUCTION = "--profile production"

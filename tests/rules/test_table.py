@@ -4,8 +4,6 @@ A new command adds a check here, and a new situation a class in `situations.py`.
 guard that a situation reaches needs a test of its own too.
 """
 
-from __future__ import annotations
-
 import itertools
 import random
 

@@ -1,7 +1,5 @@
 """A merge conflict in the team file is reported to every member, in the same words."""
 
-from __future__ import annotations
-
 import pytest
 
 from .colleagues import NEW, OLD, OTHER, PRODUCTION, start_team

@@ -1,7 +1,5 @@
 """A member's own copy never silently replaces the team's value, and none is created or deleted as a side effect."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import ConflictError

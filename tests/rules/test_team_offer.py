@@ -1,7 +1,5 @@
 """At a terminal, `fw set` and `fw secret edit` ask once whether a value is for the team too."""
 
-from __future__ import annotations
-
 import pytest
 
 from .team_offer import LIVE, NEW, OLD, OTHER, PRODUCTION, REPLACE, commit, read_value, send, start

@@ -1,7 +1,5 @@
 """Each condition under which `fw set` and `fw secret edit` change the team's value. See also test_team_offer.py."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from unittest.mock import Mock, patch
 

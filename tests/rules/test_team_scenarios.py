@@ -5,8 +5,6 @@
 Only `.ci/full` runs these scenarios, so the guard behind each promise needs a test of its own too.
 """
 
-from __future__ import annotations
-
 import functools
 import random
 

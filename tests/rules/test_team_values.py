@@ -1,7 +1,5 @@
 """A value that the team has replaced is not deployed or synced, and a development value is never used instead."""
 
-from __future__ import annotations
-
 import shutil
 from types import SimpleNamespace
 

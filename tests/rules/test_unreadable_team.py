@@ -1,7 +1,5 @@
 """A user who cannot read a profile's value in the team file gets an error, never a development value."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

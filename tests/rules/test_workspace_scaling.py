@@ -1,7 +1,5 @@
 """Commands do a fixed amount of work for each app, and `check` parses no recorded response."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """`User`: somebody with a home directory and the default store, who sets no FACTORYWAGER variable."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import os

@@ -1,7 +1,5 @@
 """Writes and imports a project with made-up secrets."""
 
-from __future__ import annotations
-
 PASSWORD = "Pw7Qx2Lm9RtZk4Vb8"
 KEY = "k9Xw2Lq7Rt4Zm8Vb3Nc6Hd1"
 

@@ -1,7 +1,5 @@
 """When `restore_variables` takes a store's token from the agent's environment."""
 
-from __future__ import annotations
-
 import os
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """A command under `run` does what it does without it: as `run` itself, and under it with a mask."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

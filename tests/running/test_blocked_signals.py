@@ -1,7 +1,5 @@
 """While `fw` blocks signals, the programs that it starts still get them, and it can still be terminated."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

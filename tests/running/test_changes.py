@@ -1,7 +1,5 @@
 """`fw run --changes` tells a start hook what `fw run` would give its program."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

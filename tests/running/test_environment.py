@@ -1,7 +1,5 @@
 """The environment of a program that `run` starts, and the variables that it never has."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode, urlsafe_b64encode
 from zlib import compress

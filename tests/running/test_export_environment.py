@@ -1,7 +1,5 @@
 """An export replaces what an earlier `fw` has set for the project, and keeps what the caller has set."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

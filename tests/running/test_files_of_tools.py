@@ -1,7 +1,5 @@
 """Programs that ask nobody read their logins from a file that is on no disk, by its descriptor."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Which references in the caller's variables `prepare_environment` reads from the store."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.flow.blocking import run

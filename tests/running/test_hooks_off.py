@@ -1,7 +1,5 @@
 """With the start hooks on, `fw run` and `fw agent run` give a program no more than they did without them."""
 
-from __future__ import annotations
-
 import json
 import venv
 

@@ -1,7 +1,5 @@
 """`fw run` stops or warns if a package script selects a profile that nothing below it will load."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

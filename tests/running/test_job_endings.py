@@ -1,7 +1,5 @@
 """A job ends under `run --mask` as it does without `fw`, which each test also runs."""
 
-from __future__ import annotations
-
 import os
 import re
 import select

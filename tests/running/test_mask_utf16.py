@@ -1,7 +1,5 @@
 """A mask in UTF-16 output is UTF-16 too, so the text after it stays readable."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.matching.masked_forms import list_masked_forms

@@ -1,7 +1,5 @@
 """Which options of `fw run` each of its modes accepts."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.cli.command_session import CommandSession

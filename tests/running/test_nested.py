@@ -1,7 +1,5 @@
 """A value that `fw` has delivered is not the caller's own."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

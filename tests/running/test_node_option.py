@@ -1,7 +1,5 @@
 """The shell hook adds the start hook to ``NODE_OPTIONS`` only where Node programs may get secrets."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.model.settings import BROKER_ENV

@@ -1,7 +1,5 @@
 """A command that has no values to deliver reports that, and suggests the command that fixes it."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

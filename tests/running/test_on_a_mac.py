@@ -1,7 +1,5 @@
 """`run` and `edit` where the system has no files in memory: a mock of macOS. See also `test_behaviours.py`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A project's declarations under `run`: what the command gets, what it may not see, and files that vanish with it."""
 
-from __future__ import annotations
-
 import os
 import random
 import signal

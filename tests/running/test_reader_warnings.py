@@ -1,7 +1,5 @@
 """The warnings about a dotenv file that something has read without the secrets."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`export` and `inject` warn if the shell has emptied a file from which the project's values are read."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

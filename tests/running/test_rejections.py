@@ -1,7 +1,5 @@
 """`run` starts nothing, and `export` prints nothing, if a value would arrive changed or in the wrong place."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.model.settings import BROKER_ENV

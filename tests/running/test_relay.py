@@ -1,7 +1,5 @@
 """A relay passes on the output of its filter, whatever the pieces, the pauses, and the kind of stream."""
 
-from __future__ import annotations
-
 import os
 import random
 import threading

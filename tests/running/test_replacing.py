@@ -1,7 +1,5 @@
 """`run` becomes its command: what the command gets, and what is reported if it cannot be started."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import subprocess

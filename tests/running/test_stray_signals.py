@@ -1,7 +1,5 @@
 """`fw run` gets a signal that the kernel has delivered to another of its threads."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`run --watch`: a command starts again when what it is given changes, and is never lost."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

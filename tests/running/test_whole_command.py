@@ -1,7 +1,5 @@
 """`run --watch` ends everything that the command started, and Ctrl-C ends the script around `run`."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

@@ -1,7 +1,5 @@
 """Command lines of Windows: for a batch file, no argument is read as a command or a variable (CVE-2024-24576)."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Variables arrive unchanged on a mock of Windows. platforms/wine has these scenarios with the real programs."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Files in memory, for a user who is not root: only root can open the descriptors of a process that leaves no dump."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 Like such a drive, it gives every file mode 777, ignores chmod and the case of names, and has no named pipes.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

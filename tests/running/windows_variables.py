@@ -1,7 +1,5 @@
 """A mock of how Windows names variables. As a script, it runs `fw` with that mock."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

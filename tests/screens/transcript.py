@@ -11,8 +11,6 @@ Everybody works in ``~/shop`` with the default store, which is the vault here. A
 which she has pushed to ``../../origin``.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Requests to a rate-limited service, including logins, wait as long as the service asks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Every store on a server gets out through a company's proxy, and trusts the company's own authorities."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket

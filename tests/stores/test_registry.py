@@ -1,7 +1,5 @@
 """Providers of installed packages that cannot be used, and options that stores declare."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from pathlib import Path

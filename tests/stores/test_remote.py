@@ -1,7 +1,5 @@
 """`stores.remote.request_each`: many requests to one server."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 

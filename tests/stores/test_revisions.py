@@ -1,7 +1,5 @@
 """A conditional write, as `sync` makes it, fails if somebody else has changed the entry since it was read."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """What Windows' error codes become: each that is known has a class and a hint, and any other one has an error too."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager import errors

@@ -1,7 +1,5 @@
 """No two calls of Credential Manager overlap. advapi32 is a mock: only real Windows loses such writes."""
 
-from __future__ import annotations
-
 import threading
 from concurrent.futures import ThreadPoolExecutor
 

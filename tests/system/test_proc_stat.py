@@ -1,7 +1,5 @@
 """Reading /proc/PID/stat."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """What systemd and PAM do to a command: a closed home, a revoked or full kernel keyring, and a timer's failure."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -3,8 +3,6 @@
 The tests with real servers and clients are in tests/addons/broker and tests/addons/rotation.
 """
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 import pytest

@@ -1,7 +1,5 @@
 """`isolated_secrets`: every way in leads to one memory store, and none to the developer's own keyring."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -4,8 +4,6 @@ They were observed in Bun 1.4.4, and a test compares them with the real Bun. The
 type, service and name, value, persist, emptiness, NUL bytes, and UTF-8, which Bun does not check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 

@@ -3,8 +3,6 @@
 The fallback is for timers, services and cron, which do not start a program in its project's directory.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator, Sequence

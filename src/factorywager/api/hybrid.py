@@ -1,7 +1,5 @@
 """The lookup behind `HybridConfig`: first the store (development), then the environment (deployment)."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TypeAlias, TypeVar

@@ -1,7 +1,5 @@
 """Read ``.env`` for a program that has no manifest, as ``load_dotenv()`` did."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Sequence

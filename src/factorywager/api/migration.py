@@ -1,7 +1,5 @@
 """The shared implementation of `migrate_from_env_file`."""
 
-from __future__ import annotations
-
 import os
 
 from factorywager.errors import ArgumentTypeError, BestPracticeWarning, warn

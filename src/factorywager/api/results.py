@@ -1,7 +1,5 @@
 """The result types of `Rotation` and `Sync`. The rotation and sync add-ons create them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

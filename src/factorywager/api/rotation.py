@@ -1,7 +1,5 @@
 """`RotationBase`: the library's equivalent of `fw rotate`, for the secrets of one service."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ Each is generic in its return type: a value in the blocking API, an awaitable in
 imported at run time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from datetime import datetime
 from typing import Literal, NotRequired, Protocol, TypeAlias, TypedDict, TypeVar, overload

@@ -1,7 +1,5 @@
 """`SyncBase`: the library's equivalent of `fw store sync`, which keeps one service in sync with another store."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ArgumentTypeError, ArgumentValueError

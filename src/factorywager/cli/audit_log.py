@@ -1,7 +1,5 @@
 """Open and read the user's audit log, for the ``audit`` commands and `explain`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.errors import NotFoundError

@@ -3,8 +3,6 @@
 It never prompts, and gives up after two seconds because the user is waiting.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

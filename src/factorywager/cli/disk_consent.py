@@ -1,7 +1,5 @@
 """`confirm_disk`: ask for permission to write a secret to a temporary file if there is no in-memory directory."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import CanceledError, PlatformError

@@ -1,7 +1,5 @@
 """The ``--json`` output types that several command packages share."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, NotRequired, TypedDict
 
 from .schemas import DryRun, Schema, Timestamp

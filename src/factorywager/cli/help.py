@@ -1,7 +1,5 @@
 """Help output, and the handling of command lines without a command. Listing the commands imports none of them."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Entry points that other tools run under a fixed name. Each is ``factorywager helper TOOL``."""
 
-from __future__ import annotations
-
 from .main import program
 
 # Nothing else here: `program` prepares the interpreter before anything large is imported.

@@ -1,7 +1,5 @@
 """`Intent`: what a command's changes mean, for the step that follows them (`Session.finish_changes`)."""
 
-from __future__ import annotations
-
 from typing import Final, Literal, TypeAlias
 
 from factorywager.model.named_tuple import NamedTuple

@@ -1,7 +1,5 @@
 """`MemoryWriteGuard`: middleware that rejects writes to the memory store if the process exits with the command."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from factorywager.errors import ArgumentValueError

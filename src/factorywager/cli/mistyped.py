@@ -1,7 +1,5 @@
 """The error for an unknown command, with a suggestion.  The typed word is never repeated: it could be a secret."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from types import MappingProxyType
 from typing import Final

@@ -1,7 +1,5 @@
 """`Output`: writes data to stdout, and notes, warnings and errors to stderr."""
 
-from __future__ import annotations
-
 import os
 import sys
 import warnings

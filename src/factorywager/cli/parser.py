@@ -1,7 +1,5 @@
 """Build an `argparse` parser from a command's options. It is used only for help and completion."""
 
-from __future__ import annotations
-
 import argparse
 import textwrap
 from collections.abc import Callable, Mapping

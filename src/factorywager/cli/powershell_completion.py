@@ -4,8 +4,6 @@ argcomplete's own script for PowerShell splits the line by POSIX rules, lists fi
 temporary file. This one sends the words as PowerShell has parsed them, and reads JSON from standard output.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """`locate_program`: the path by which generated shell code (hooks, completion) invokes this program."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """Read a command-line argument that is an age or SSH public key, or the name of a file that lists some."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """`Result`: the outcome of a command, and the code that prints it as JSON, a table, text or raw bytes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Generic, TypeVar
 

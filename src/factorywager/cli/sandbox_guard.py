@@ -4,8 +4,6 @@ Without it, commands would use an empty vault in the sandbox's home directory, a
 were stored.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from factorywager.errors import AccessDeniedError

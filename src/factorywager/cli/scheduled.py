@@ -4,8 +4,6 @@ A task cannot set environment variables, and cmd.exe would open a window at ever
 module's name and arguments, so neither may change.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

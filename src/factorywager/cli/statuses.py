@@ -1,7 +1,5 @@
 """Exit statuses of commands that completed but have something to report. Failure statuses are in `errors`."""
 
-from __future__ import annotations
-
 from typing import Final
 
 EXIT_FOUND: Final = 20  # a finding: a plaintext copy, a secret left in its file, a pending change

@@ -1,7 +1,5 @@
 """Make a timer read the store that this shell reads. A scheduler has neither the shell's variables nor its folder."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

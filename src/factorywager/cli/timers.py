@@ -1,7 +1,5 @@
 """``--install-timer``: set up a scheduler that runs a command regularly."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from typing import TYPE_CHECKING, Final

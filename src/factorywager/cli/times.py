@@ -1,7 +1,5 @@
 """Parse and format the command line's durations (``90d``) and times (``2027-01-31``)."""
 
-from __future__ import annotations
-
 import contextlib
 from typing import TYPE_CHECKING, overload
 

@@ -1,7 +1,5 @@
 """Expand ``~`` and wildcards in path arguments on Windows, where the shell leaves that to the program."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

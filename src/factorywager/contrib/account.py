@@ -3,8 +3,6 @@
 They are plain functions, so they work with Click, Typer and any other library that turns functions into commands.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator

@@ -10,8 +10,6 @@
 Values are read when Django loads its settings. The project is found from the settings file, not the working directory.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

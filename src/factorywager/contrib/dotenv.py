@@ -9,8 +9,6 @@ read, including the commented-out ones that `fw import` and `fw secret migrate -
 variables declared in a manifest, use `factorywager.load`.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from functools import cached_property

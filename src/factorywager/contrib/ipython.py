@@ -1,7 +1,5 @@
 """``%load_ext factorywager``: load secrets into notebook variables, and mask them in the notebook's output."""
 
-from __future__ import annotations
-
 import re
 from argparse import ArgumentParser
 from typing import TYPE_CHECKING, Any, NoReturn

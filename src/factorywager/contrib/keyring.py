@@ -4,8 +4,6 @@ To enable it, set ``PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring`
 ``keyringrc.cfg``.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from keyring.backend import KeyringBackend

@@ -9,8 +9,6 @@
 Those are the forms that pip up to 26.3 and uv up to 0.13 use, seen when they ran.
 """
 
-from __future__ import annotations
-
 # Nothing else here: `program` prepares the interpreter before anything large is imported.
 TYPE_CHECKING = False
 if TYPE_CHECKING:

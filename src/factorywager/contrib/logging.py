@@ -1,7 +1,5 @@
 """`guard` and `RedactingFilter` for the standard library's logging, and `RedactingProcessor` for structlog."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from typing import Any

@@ -5,8 +5,6 @@ so it takes linear time. `find_secret_after` handles defaults, descriptions and 
 value looks random.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Recognize values that are too common to search for, such as ``warning``, ``production`` and ``eu-west-1``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

@@ -7,8 +7,6 @@ list fewer than four characters of the marker, which makes the search engine use
 `detection.tokens` turns each row into a `TokenKind`.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple

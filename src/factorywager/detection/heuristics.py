@@ -1,7 +1,5 @@
 """Classify a value by its appearance: randomly generated, a password, a word, or none of these."""
 
-from __future__ import annotations
-
 import math
 import re
 from base64 import b64decode

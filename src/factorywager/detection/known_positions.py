@@ -4,8 +4,6 @@ The table has a `position.CredentialPosition` for each position that no secret-l
 those that have such a name, like ``--password``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

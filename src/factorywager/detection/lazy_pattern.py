@@ -4,8 +4,6 @@ Compiling all classification patterns would be a quarter of the startup instruct
 environment needs few of them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 

@@ -3,8 +3,6 @@
 `matching.logins` finds credentials in all other formats.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final, NamedTuple
 from urllib.parse import unquote

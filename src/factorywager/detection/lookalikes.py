@@ -3,8 +3,6 @@
 Among the examples are keys that issuers and standards print, and that many programs copy.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Distinguish the names of secrets from the names of configuration."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Recognize placeholders for secrets, such as ``changeme``, ``<your-key>`` and ``xxx``."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from .lazy_pattern import LazyPattern

@@ -3,8 +3,6 @@
 `KUBERNETES_SECRETS` are the values of a Kubernetes Secret, which are secret by definition, whatever their names are.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterable, Iterator

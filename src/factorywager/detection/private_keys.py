@@ -3,8 +3,6 @@
 Sources: OpenSSH's PROTOCOL.key and PROTOCOL.u2f, RFC 1421 (Proc-Type), RFC 7468, and appendix C of PuTTY's manual.
 """
 
-from __future__ import annotations
-
 import re
 from binascii import a2b_base64
 from typing import Final, Literal, NamedTuple, TypeAlias

@@ -1,7 +1,5 @@
 """Tell the credentials that must stay on a server from those that their issuers let a browser have."""
 
-from __future__ import annotations
-
 import base64
 import re
 from typing import Final

@@ -1,7 +1,5 @@
 """Tell a harmless sample in an example file from a real key that has slipped into it."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Distinguish words from random letters, by the trigrams that are common in words."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import groupby, product
 from string import ascii_lowercase

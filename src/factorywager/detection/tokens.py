@@ -4,8 +4,6 @@ The shapes are those that issuers document for secret scanning.  Each is a regul
 text and for bytes, without a repetition inside a repetition, so that matching takes linear time on any input.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from types import MappingProxyType

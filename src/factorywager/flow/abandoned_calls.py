@@ -4,8 +4,6 @@ In asyncio a blocking call runs on a thread, which cannot be stopped, so a task 
 it. A lock that was held for such a call must stay held until the call has finished.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """The asyncio driver: the same loop as ``blocking.run``, with an ``await`` in it."""
 
-from __future__ import annotations
-
 from typing import TypeVar
 
 from factorywager.errors import UnavailableError, understood

@@ -3,8 +3,6 @@
 This module never imports asyncio, because that import takes longer than reading a secret.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from typing import Final, TypeVar

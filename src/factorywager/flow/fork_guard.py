@@ -8,8 +8,6 @@ for a lock that no thread holds. So a fork waits until all sections have ended (
 Both sides poll instead of holding a lock, because a thread that a signal interrupts could keep a lock forever.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from _thread import get_ident

@@ -4,8 +4,6 @@ A child has the parent's memory but none of its threads, so it must not use the 
 `fork_guard` delays a fork during code that must not be interrupted by one.
 """
 
-from __future__ import annotations
-
 import os
 from _thread import get_ident
 from _weakrefset import WeakSet  # `weakref`, `signal` and `hmac` would add 10 % to a `get`

@@ -1,7 +1,5 @@
 """Run several flows concurrently under one deadline, each in its own thread or task."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Generic, NamedTuple, TypeVar

@@ -1,7 +1,5 @@
 """Run flows in turn on one thread, so that one of them takes a costly step for all, such as replacing a file."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from contextlib import ExitStack, closing
 from typing import Any, Generic, TypeVar

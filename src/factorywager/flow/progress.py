@@ -1,7 +1,5 @@
 """`Progress`: a step of a long operation, as flows report it and interfaces show it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
 from typing import NamedTuple, TypeAlias, TypeVar

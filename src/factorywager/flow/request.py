@@ -1,7 +1,5 @@
 """The basic requests that a flow yields to its driver, and the `Deadline` that limits them."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Generator
 from typing import Any, Final, Generic, TypeAlias, TypeVar

@@ -3,8 +3,6 @@
 At exit, Python stops daemon threads wherever they are, and runs no new ones. Nothing may wait for them then.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Run a long computation in short time slices, so that it can report progress and be canceled."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Generator
 from time import perf_counter

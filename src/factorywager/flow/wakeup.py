@@ -1,7 +1,5 @@
 """`Wakeup`: let an asyncio task wait for a callback, with a deadline."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from .request import Deadline

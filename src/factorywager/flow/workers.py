@@ -1,7 +1,5 @@
 """Worker threads for blocking calls, separate from asyncio's so that a stuck call cannot delay the application."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

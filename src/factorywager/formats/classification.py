@@ -4,8 +4,6 @@ The evidence, most reliable first: what the file format specifies, a known token
 embedded password, a secret-like name, and a random appearance.
 """
 
-from __future__ import annotations
-
 import re
 import string
 from collections.abc import Iterator

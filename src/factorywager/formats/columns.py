@@ -8,8 +8,6 @@ Some tables have labels next to the values instead. Enpass writes a row as ``TIT
 field, as ``NAME:VALUE`` lines.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Container, Sequence

@@ -4,8 +4,6 @@ A value's key consists of its row name and column name; see `parse_header_row`. 
 because its first line may already contain a secret. A title line may precede the header.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from html import escape, unescape

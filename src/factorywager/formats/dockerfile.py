@@ -1,7 +1,5 @@
 """Find the files that a Dockerfile copies into any stage of its build."""
 
-from __future__ import annotations
-
 import os
 import posixpath
 import re

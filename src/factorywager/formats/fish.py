@@ -3,8 +3,6 @@
 Nothing is executed. Lists, and values that fish would expand (``(…)``, ``$NAME``, ``~``), are left in the file.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """`FoundValue`: a value in a file and its positions, so that the file can be rewritten without it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Protocol
 

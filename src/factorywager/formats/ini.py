@@ -1,7 +1,5 @@
 """Generic INI files, parsed by `configparser`. A value gets a remark if other tools would parse it differently."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final

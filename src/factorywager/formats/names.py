@@ -4,8 +4,6 @@ Keys are printed, used as entry names and written into references. They are buil
 as names, but people put tokens there too: in user names, object keys and titles.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

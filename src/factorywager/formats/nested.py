@@ -1,7 +1,5 @@
 """Flatten nested values into one mapping, and access them without assuming their types."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence

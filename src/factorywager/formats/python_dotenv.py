@@ -4,8 +4,6 @@
 fifth of what `load` costs. The parsers need none of it.
 """
 
-from __future__ import annotations
-
 import sys
 from importlib import import_module
 from importlib.machinery import PathFinder

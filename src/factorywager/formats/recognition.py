@@ -5,8 +5,6 @@ The path identifies the tool. The content decides if several tools share an exte
 rejected with a hint to use ``--format``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final

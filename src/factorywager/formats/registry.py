@@ -1,7 +1,5 @@
 """Look up a file format by its name, or by a file's path."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """Split shell code into commands, and these into words, as bash and zsh do (POSIX.1-2017, XCU 2.3). Nothing is run."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import Final

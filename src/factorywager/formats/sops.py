@@ -4,8 +4,6 @@ sops authenticates all values of a file together, including those that it leaves
 data key beside them.  After a change to any value it can no longer decrypt the file.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any, Final

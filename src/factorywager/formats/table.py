@@ -3,8 +3,6 @@
 The `csv` module parses the rows but reports no offsets, so `Layout.rows` computes them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Plugins add functions, so no list of names is complete. But varlock takes every 
 fails if it does not know the name, so no password in such a file looks like one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ Compile time grows with the number of patterns, so forms share them. One pattern
 UTF-16 in either byte order, or all escapings that leave a part of the value unchanged.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import product

@@ -7,8 +7,6 @@ make the decoding ambiguous; all alternatives are tracked at once, so the time s
 `DigitMatcher` handles bytes written as numbers: ``a1:b2``, ``0xa1, 0xb2``, ``161, 178``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache, cached_property

@@ -11,8 +11,6 @@ URL                     RFC 3986; JDBC's for SQL Server and Db2 continue with ``
 ======================  ===============================================================================================
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from functools import partial

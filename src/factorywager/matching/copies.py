@@ -3,8 +3,6 @@
 The first copy is compared character by character with every possible encoding; the others only with the first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

@@ -4,8 +4,6 @@ a name such as ``password``.
 The engine finds candidates; Python's regular expressions check each one in the few bytes around it.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Final

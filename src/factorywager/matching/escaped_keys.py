@@ -1,7 +1,5 @@
 """Find the PEM blocks that a value holds on one line, as an app has them once it has restored their newlines."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ A value with few letters and digits has no literal to search for, so the engine 
 possible escaping of the other characters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache

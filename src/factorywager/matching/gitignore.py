@@ -4,8 +4,6 @@ Rules come from untrusted folders. So a malformed rule matches nothing instead o
 proportional to the lengths of the rule and the path, whatever the wildcards.
 """
 
-from __future__ import annotations
-
 import re
 import string
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Find the private numbers of a key, which stay the same when a program converts the key."""
 
-from __future__ import annotations
-
 import re
 from base64 import urlsafe_b64decode
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 The text may be a URL, a connection string, a document such as AWS's for databases, or lines like ``DB_PASSWORD=…``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -16,8 +16,6 @@ A `PatternFinder` locates the anchors: either the engine of `scan`, which finds 
 `PurePythonFinder`.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections import Counter

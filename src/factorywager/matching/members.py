@@ -3,8 +3,6 @@
 Documents are parsed by `formats`, which verifies each position. `connections` parses single-line values.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator

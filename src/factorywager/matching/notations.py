@@ -1,7 +1,5 @@
 """Read escaped text in any notation: URLs, JSON, HTML, shells, source code, e-mail."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import Final

@@ -5,8 +5,6 @@ masking and rotation also use the parts of a value. Nested parts are found too, 
 YAML.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from functools import partial

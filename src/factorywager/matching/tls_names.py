@@ -1,7 +1,5 @@
 """Which option names in a connection string are about TLS, whether or not we support them."""
 
-from __future__ import annotations
-
 import re
 from typing import Final, Literal
 

@@ -5,8 +5,6 @@ several expressions. So each process tests the engine once against known matches
 own examples. If a test fails, an error is raised and nothing is searched.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

@@ -3,8 +3,6 @@
 The value is examined in place, in locked memory, with regular expressions, because a parser would copy it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -5,8 +5,6 @@ would add several times that. No read goes unreported: if a middleware or an obs
 passes through the stack without calling the store. Otherwise `Cache.take_counts` reports each secret's hits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 from typing import Any, TypeAlias

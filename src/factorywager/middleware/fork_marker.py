@@ -1,7 +1,5 @@
 """Tell without a system call that the process has not forked, not even in C, where Python's fork hooks do not run."""
 
-from __future__ import annotations
-
 import ctypes
 import mmap
 import sys

@@ -1,7 +1,5 @@
 """Report every operation to observers, for metrics. Observers never see a value."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Mapping
 from enum import StrEnum

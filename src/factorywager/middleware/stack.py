@@ -17,8 +17,6 @@ builds the stack in this order::
 An operation skips the middleware that does not handle its verb, so unused middleware costs nothing.
 """
 
-from __future__ import annotations
-
 from _thread import allocate_lock
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ Planning writes nothing. Applying a plan copies each value into a FactoryWager e
 The original is deleted only on request, and only after that check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 

@@ -3,8 +3,6 @@
 Keeping it out of the journal leaves the journal's format readable for earlier versions.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import stat

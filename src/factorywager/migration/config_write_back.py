@@ -1,7 +1,5 @@
 """Write stored values back in place of the references that `migrate --replace` left in a file of any format."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The temporary files ("drafts") through which a migration rewrites files, and hints for their errors."""
 
-from __future__ import annotations
-
 import os
 from typing import Final, Literal
 

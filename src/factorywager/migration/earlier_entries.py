@@ -5,8 +5,6 @@ there is a second account, and version 1.4 numbered the two instead.  Existing e
 programs refer to them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence, Set
 from itertools import chain

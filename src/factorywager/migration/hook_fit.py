@@ -1,7 +1,5 @@
 """Which start hooks suit a project, and what would keep them from giving it its secrets."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from functools import cache

@@ -1,7 +1,5 @@
 """Find out why a start hook no longer gives a project's programs their secrets. No program is started."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

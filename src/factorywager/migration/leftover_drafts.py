@@ -1,7 +1,5 @@
 """Temporary files that a killed migration may have left beside its files, with values in plaintext."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Sequence

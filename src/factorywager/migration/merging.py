@@ -1,7 +1,5 @@
 """Undo a migration's changes to a file that was edited afterwards, keeping those edits."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Container, Iterator, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Plan, run, resume, undo and forget the migrations into one store, one process at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Sequence
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 

@@ -4,8 +4,6 @@ A journal follows the project only if its files are gone from their old location
 the journal belongs to the original.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath

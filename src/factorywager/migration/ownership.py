@@ -1,7 +1,5 @@
 """Find entries in the shared service that another folder's migration uses, and that must not be overwritten."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

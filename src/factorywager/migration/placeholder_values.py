@@ -1,7 +1,5 @@
 """Resolve the placeholders (comments and references) in a project's files to their values, as `run` would."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import closing, nullcontext
 from typing import TYPE_CHECKING

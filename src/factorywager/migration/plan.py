@@ -1,7 +1,5 @@
 """`MigrationPlan`: the steps of a migration; making one reads the store and changes nothing."""
 
-from __future__ import annotations
-
 import os
 import re
 from bisect import bisect

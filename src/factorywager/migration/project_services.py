@@ -4,8 +4,6 @@ It is the folder's existing service, or else one derived from the project's name
 manifest.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

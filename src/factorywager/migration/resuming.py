@@ -1,7 +1,5 @@
 """Continue a migration that was interrupted: the files, the store and `FileRecord.begun` show how far it got."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import Literal

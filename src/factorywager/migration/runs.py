@@ -1,7 +1,5 @@
 """Select earlier migrations: by default those of this folder's files, never another project's."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Some files belong to a tool that groups its secrets by service too.  Their value
 looks them up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import chain, count

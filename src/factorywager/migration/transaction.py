@@ -11,8 +11,6 @@
 A value leaves its file only after it was read back from the store, so it is always in at least one of the two.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

@@ -12,8 +12,6 @@
 A file that the migration never changed is left as it is, whatever it holds now.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from functools import partial

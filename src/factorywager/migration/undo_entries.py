@@ -14,8 +14,6 @@ Terms:
   restores what was there before both migrations, so they can be undone in any order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 from typing import Literal, NamedTuple, TypeAlias

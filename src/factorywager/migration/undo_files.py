@@ -1,7 +1,5 @@
 """Read the files that `import --undo` is about, and find what reads them and which values they have no line for."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Undo the manifests that a migration wrote beside its files."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from functools import partial

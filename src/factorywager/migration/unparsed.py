@@ -3,8 +3,6 @@
 They can be in a comment, a command or a name, or be a variable's default: ``${DB_PASSWORD:-secret}``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple

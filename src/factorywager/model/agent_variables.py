@@ -4,8 +4,6 @@ Coding agents remove most variables before they start an MCP server.  `fw agent 
 and `running.agent_variables` reads them from the agent's own environment.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from .settings import BROKER_ENV, SETTINGS

@@ -10,8 +10,6 @@ many pages as are needed.
 Values leave the arena as `str`, never as views, because a stale view would expose the next value stored at that offset.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import io

@@ -1,7 +1,5 @@
 """Recognizes a date that only a wrong clock can have written."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Final
 

@@ -1,7 +1,5 @@
 """A tool's `CredentialRequest`, the store's `FoundCredential`, and the `ToolReply` that is sent back."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Final, Literal, TypeAlias

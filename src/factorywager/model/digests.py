@@ -3,8 +3,6 @@
 `hashlib` loads OpenSSL's library in any case, which takes 6 % of the instructions of a command.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -1,7 +1,5 @@
 """Parse durations such as ``90s``, ``15m``, ``8h``, ``2d`` and ``6w``."""
 
-from __future__ import annotations
-
 from typing import Final
 
 UNITS: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 604_800}

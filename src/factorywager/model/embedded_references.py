@@ -5,8 +5,6 @@ unreserved characters and ``%XX`` (RFC 3986, 2.3), so that its end is unambiguou
 which a URL needs, and the others in `model.filters`. Replacement is not recursive.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final

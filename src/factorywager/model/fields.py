@@ -1,7 +1,5 @@
 """Extract a field from a value that is a JSON or INI document."""
 
-from __future__ import annotations
-
 from typing import Any
 
 _MISSING = object()

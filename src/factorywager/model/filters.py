@@ -1,7 +1,5 @@
 """Filters for values within a text: ``${NAME|percent}``, ``{{ NAME|json }}``, ``fw://s/n|percent``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 

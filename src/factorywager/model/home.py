@@ -3,8 +3,6 @@
 Linux and other Unix systems follow the XDG Base Directory Specification, which ignores relative paths.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping

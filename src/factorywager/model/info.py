@@ -1,7 +1,5 @@
 """`Info`, `Foreign`, `Version`, `Change` and its kinds: an entry's metadata, without its value."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """`lock`: mlock(2), and VirtualLock on Windows, by `ctypes`: for platforms where mmap(2) cannot lock (`locked.py`)."""
 
-from __future__ import annotations
-
 import ctypes
 import mmap
 import os

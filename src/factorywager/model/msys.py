@@ -5,8 +5,6 @@ MSYS2's runtime, on which Git Bash is built, converts every other value that loo
 ``NAME=value``, or ``*`` (msys2-runtime, ``build_env`` and ``arg_heuristic_with_exclusions``).
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 The rules are those of ``op run``: https://developer.1password.com/docs/cli/secrets-template-syntax
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`Operation`: one request to a store, as a value: its verb, its entries, its caller."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, ClassVar, Final, final
 
 from factorywager.errors import DeadlineError

@@ -1,7 +1,5 @@
 """`PartialValues`: the result of reading several secrets, some of which may be unreadable."""
 
-from __future__ import annotations
-
 from typing import Any, TypeVar
 
 from factorywager.errors import StoreError

@@ -5,8 +5,6 @@ A folder can have several spellings: in another case, through a link, a junction
 functions of `os.path` that overlook one of these.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

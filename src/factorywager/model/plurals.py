@@ -1,7 +1,5 @@
 """Counts and shortened lists in messages."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

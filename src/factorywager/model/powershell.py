@@ -1,7 +1,5 @@
 """PowerShell support for the hook, completion and `doctor`. There, `fw` is a built-in alias of `Format-Wide`."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -3,8 +3,6 @@
 ``com.factorywager.cli`` (`model.standard_names.SERVICE`) is not among them: it holds the user's entries.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

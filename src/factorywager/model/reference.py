@@ -9,8 +9,6 @@ and ``%40``. A reference that names no provider means the store in use, so that 
 machine. ``field`` is a JSON pointer (RFC 6901) into the value. ``#`` is reserved.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import CorruptError

@@ -1,7 +1,5 @@
 """`Secret`: a value that is masked when printed."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Iterator, Mapping

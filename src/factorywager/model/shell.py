@@ -4,8 +4,6 @@ On Windows that may be cmd.exe, PowerShell or Git Bash.  Text for a program that
 command run over SSH, needs that program's quoting instead.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

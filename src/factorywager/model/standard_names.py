@@ -1,7 +1,5 @@
 """The seven standard secret names of the default service, and their environment variables."""
 
-from __future__ import annotations
-
 from types import MappingProxyType
 from typing import Final
 

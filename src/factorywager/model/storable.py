@@ -1,7 +1,5 @@
 """`require_storable`: reject values that a user may not store."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

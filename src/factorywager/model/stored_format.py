@@ -3,8 +3,6 @@
 Readers convert every older version and reject only newer ones. ``STORED-FORMATS.md`` lists them all.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from factorywager.errors import CorruptError, UnavailableError

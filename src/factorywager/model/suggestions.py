@@ -1,7 +1,5 @@
 """Match names loosely: for searches, and for "did you mean …?"."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 _STROKED_LETTERS = str.maketrans("đħłøı", "dhloi")

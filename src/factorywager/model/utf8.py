@@ -1,7 +1,5 @@
 """Validate UTF-8 in place (Unicode 15, table 3-7), because decoding would leave a copy of the secret."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

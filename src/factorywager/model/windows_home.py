@@ -6,8 +6,6 @@ packaged desktop apps run on Windows").  So cmd.exe, which runs outside the pack
 every Python and every release then uses that one folder.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

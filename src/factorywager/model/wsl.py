@@ -5,8 +5,6 @@ it, and ``p`` translates a path.  An entry whose variable is not set passes an e
 ``UtilParseWslEnv``).
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """`Operations`: assembles the standard middleware stack, and is the only place that defines its order."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final

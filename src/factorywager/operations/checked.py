@@ -1,7 +1,5 @@
 """Write an entry, read it back, and compare: after a success, the store holds exactly this value."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from factorywager.errors import ConflictError, PlatformError

@@ -1,7 +1,5 @@
 """`DryRunOperations`: operations that fail as the real ones would, but change nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, TypeVarTuple, cast
 

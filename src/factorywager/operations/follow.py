@@ -1,7 +1,5 @@
 """Resolve stored values that are ``fw://`` references to the values that they refer to."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import TypeVar
 

@@ -7,8 +7,6 @@ The records are kept in an encrypted vault whose key is in the store, and contai
 The record of a protected value also has the fingerprint of its stored form, so it can be compared without a prompt.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Check entries against their store's limits before a change of several steps begins."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, NamedTuple
 

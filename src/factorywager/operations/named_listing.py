@@ -1,7 +1,5 @@
 """Partial listings, for a store that takes long to list a whole service: a few entries, only dates, or only names."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, Final, cast
 

@@ -5,8 +5,6 @@ all previous versions at once is asked for all of them. A server needs one reque
 asked about secrets that have leaked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Find and read the credentials that tools have stored, by names such as ``git:https://github.com``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 

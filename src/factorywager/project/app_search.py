@@ -3,8 +3,6 @@
 Every `fw run` at the root needs the answer, so it is cached until git's index or the folders of the apps change.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Sequence
 from contextlib import suppress

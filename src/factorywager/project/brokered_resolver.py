@@ -1,7 +1,5 @@
 """The library's resolver in a program that `fw agent run` has started."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Build the values of declarations that have a ``compose`` template."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The only module that decides which values may reach a shell, a command, the broker or `fw get`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from factorywager.errors import AccessDeniedError, ArgumentValueError

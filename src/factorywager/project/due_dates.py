@@ -1,7 +1,5 @@
 """The due dates of a project's values, from the dates that their stores keep."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from factorywager.errors import FactoryWagerError

@@ -4,8 +4,6 @@ A directory's ignore files are as untrusted as the directory. So each is read wi
 not affect the others, and the report shows how much each excludes.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

@@ -9,8 +9,6 @@ format version, the service, and the CRC-32 of both), written twice in case one 
 hooks do not count a record that was written under `fw agent run`, which has one more line.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ The words are the large wordlist for passphrases of the Electronic Frontier Foun
 US: https://www.eff.org/deeplinks/2016/07/new-wordlists-random-passphrases
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ A command must reach the same secret when it is pasted into the shell that print
 name with ``--service`` is used only for an entry that no name leads to.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

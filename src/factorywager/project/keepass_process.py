@@ -4,8 +4,6 @@ A database chooses the cost of its own key derivation, and may decompress to a t
 is killed at the deadline, and its memory is limited on Linux.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

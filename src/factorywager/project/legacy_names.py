@@ -5,8 +5,6 @@ these entries, and programs know them by either name.  So a search that finds no
 `migrate` continues with the entry that exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The directory where the search for a project begins, and a quick check for manifests that does not parse them."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from itertools import islice

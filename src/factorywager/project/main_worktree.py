@@ -1,7 +1,5 @@
 """Find the checkout that a linked git worktree takes after."""
 
-from __future__ import annotations
-
 import os
 
 from factorywager.model.paths import identify_path, make_relative_path

@@ -1,7 +1,5 @@
 """Read a directory's manifest as text, and write or undo a change to it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, closing, nullcontext, suppress

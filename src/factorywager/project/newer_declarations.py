@@ -3,8 +3,6 @@
 The secrets in a store and on a host are the same on every branch, but the manifest is not.
 """
 
-from __future__ import annotations
-
 import os
 import tomllib
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """`ValueOutcome`: the result of the search for one declared value."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
 

@@ -4,8 +4,6 @@
 thread.  Matches that are certain to be quick run here.  All others run in a child process that stops at the limit.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

@@ -1,7 +1,5 @@
 """Keep a project allowed when `fw set` adds a declaration to its manifest, or `fw delete` removes one."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """The state and due date of each secret's rotation, found without reading any value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Say how a server gets a value that it lacks, in a team."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from .hints import format_project_command

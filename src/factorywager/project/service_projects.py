@@ -1,7 +1,5 @@
 """Find the profile and the app that a service belongs to."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

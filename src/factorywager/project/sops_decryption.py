@@ -1,7 +1,5 @@
 """Decrypt a sops file with the user's own ``sops``.  The plaintext passes only through a pipe."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Keep a stored ciphertext of dotenvx 3 from a program. `fw import` of version 2.0.0 took it for the secret."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Read variables and their values from a file, a pipe or the environment."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence

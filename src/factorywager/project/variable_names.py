@@ -1,7 +1,5 @@
 """Entries that are named exactly like their variables, as other tools name them in a remote store."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError

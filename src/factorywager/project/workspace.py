@@ -8,8 +8,6 @@ Being an app grants nothing: `ServiceGuard` and `Trust` judge each manifest by i
 only the listed ones.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Sequence
 from itertools import repeat

@@ -3,8 +3,6 @@
 An add-on is imported only if its journals' directory exists, that is, if the user has used it.
 """
 
-from __future__ import annotations
-
 import os
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final

@@ -3,8 +3,6 @@
 It also records which ones only went back into their files, so that a sync does not take them for deleted.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Container, Iterable

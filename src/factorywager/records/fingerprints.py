@@ -4,8 +4,6 @@ A fingerprint is HMAC-SHA256 under a random key.  Without the key, not even a fo
 all of them.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 from typing import Final

@@ -4,8 +4,6 @@ A journal never contains a secret: values and files appear as fingerprints. `Hom
 after the home directory has moved.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Mapping, Sequence

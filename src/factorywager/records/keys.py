@@ -10,8 +10,6 @@ is stored with the journal instead, so that neither can be lost without the othe
 In format 1, a key is 64 hexadecimal digits. Later formats begin with the format number and a colon.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeVar

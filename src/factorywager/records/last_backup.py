@@ -1,7 +1,5 @@
 """The time of a store's last backup on this computer."""
 
-from __future__ import annotations
-
 import os
 from datetime import UTC, datetime, timedelta
 from typing import Final

@@ -8,8 +8,6 @@ A file is ``{"format", "targets", "skipped_targets"}``. The last lists the targe
 service's owner, or else to the next repository that pushes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence

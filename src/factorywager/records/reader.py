@@ -9,8 +9,6 @@ The names inside the vault are a stored format too. The record ``format`` holds 
 1. Every later format keeps that record's name and service, so that this release always notices a newer one.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 The private key is one entry of `ref.SCAN_SERVICE` and never leaves the store.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 

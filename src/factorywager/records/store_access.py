@@ -1,7 +1,5 @@
 """`StoreAccess`: what records need from the store that keeps their keys. `Operations` implements it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:

@@ -5,8 +5,6 @@ Others may have kept the same file, or know the entry by an old name, so their d
 encodings that `fw run --mask` recognizes.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final

@@ -3,8 +3,6 @@
 A vault's key is kept in the store that the records describe, so only users who can read its secrets can open them.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """`JournalWriter`: write journals while holding their lock."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from itertools import takewhile

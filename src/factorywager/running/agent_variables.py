@@ -7,8 +7,6 @@ password, which includes the broker's.  There are two sources:
 - On Linux, the agent's own environment.  Only `fw`'s settings and the stores' variables are taken from there.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -6,8 +6,6 @@ No value can leak: the broker responds only with placeholders, and a program tha
 certificate.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Ask the broker that this process runs behind for its status; `addons.broker.status` is the other end."""
 
-from __future__ import annotations
-
 import json
 import socket
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """Warn where something has read a dotenv file without the secrets, and a program may get a wrong value from that."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, Final

@@ -5,8 +5,6 @@ variables plus those that `fw` delivers. It never gets FactoryWager's keys or pa
 or the copies of such values that tools like direnv keep in a variable of their own (a "stash").
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Collection, Mapping

@@ -1,7 +1,5 @@
 """The environment that the shell and CI formats of `fw export` change, with what is set in it already."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

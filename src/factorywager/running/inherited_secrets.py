@@ -1,7 +1,5 @@
 """Real values that a command behind the broker would otherwise inherit from its caller."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

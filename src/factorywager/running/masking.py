@@ -1,7 +1,5 @@
 """Mask the secrets that a program was given in its output."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections import Counter

@@ -4,8 +4,6 @@ Each update removes the option first and adds it last. So the code that saves an
 `fw allow --shell` never sees it, and cannot bring it back outside the checkout.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final

@@ -6,8 +6,6 @@ global configuration file, with the credentials added. pnpm 9 and 10 read that t
 own file. pnpm 11.6 and later read the variables (its ``config/reader``), and no global file.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

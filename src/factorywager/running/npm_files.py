@@ -1,7 +1,5 @@
 """Locate and parse npm's user file, and our list of the logins that `fw integrate npm` moved out of it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """The options of `fw run`, and which of them each mode accepts. The broker and the sandbox read them too."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.cli.intent import Intent

@@ -1,7 +1,5 @@
 """Write entries to the user's own `pass` store, which encrypts each with their GPG key."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Track which variables a run inherits from earlier deliveries, and which it records for later ones."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Detect a shell's ``> .env``, which empties the file before the command can read its settings."""
 
-from __future__ import annotations
-
 import os
 import stat
 from contextlib import closing, suppress

@@ -1,7 +1,5 @@
 """Find the variables whose values are references, and resolve them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError

@@ -1,7 +1,5 @@
 """The variables that `export` and `env-file` write: the declared ones, and the settings of the imported files."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path

@@ -1,7 +1,5 @@
 """Keep the values that `fw project env-file` serves from commands behind the broker. This only prevents accidents."""
 
-from __future__ import annotations
-
 import os
 import re
 import stat

@@ -4,8 +4,6 @@ Codex, tmux and screen hand their work to such a server.  A command would get th
 and would leave its own behind for the next.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

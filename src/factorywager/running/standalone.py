@@ -1,7 +1,5 @@
 """`run --no-project`: the command gets only the secrets that its command line names."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Values as credentials of a systemd service, encrypted for this machine (systemd-creds(1))."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 

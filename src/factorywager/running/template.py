@@ -4,8 +4,6 @@
 All other text is unchanged, and inserted values are not expanded again.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

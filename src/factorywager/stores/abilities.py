@@ -3,8 +3,6 @@
 Every method is a flow, and follows the error rules in ``store.py``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, runtime_checkable

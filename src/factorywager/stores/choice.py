@@ -4,8 +4,6 @@
 In a test that uses `factorywager.testing.isolated`, one store replaces every store that is selected by name.
 """
 
-from __future__ import annotations
-
 import os
 from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Callable

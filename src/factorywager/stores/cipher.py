@@ -1,7 +1,5 @@
 """Import AES-GCM, for the vault and for team files."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

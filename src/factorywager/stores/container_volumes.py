@@ -1,7 +1,5 @@
 """Tell which files outlive the container that this process runs in."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

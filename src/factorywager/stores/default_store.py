@@ -11,8 +11,6 @@ the keyring's name  Use the keyring, and fail if it cannot be reached.
 ==================  ====================================================================================================
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`DryRunStore`: a store wrapper that passes reads through, and checks writes without making them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol, cast, runtime_checkable
 

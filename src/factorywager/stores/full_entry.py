@@ -1,7 +1,5 @@
 """`FullEntry`: a secret with its dates and all its versions, and the protocol of stores that export and import them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeAlias, runtime_checkable
 

@@ -1,7 +1,5 @@
 """Detect ``${NAME}`` in a value, which Doppler and Infisical replace with the value of another secret."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """`check_limits`: reject an entry that a store cannot hold, without contacting the store."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from factorywager.errors import TooLongError

@@ -1,7 +1,5 @@
 """Validate and normalize the URL of a server that will receive secrets."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from ipaddress import IPv6Address

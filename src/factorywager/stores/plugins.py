@@ -3,8 +3,6 @@
 Reading packages' metadata costs more than a whole `get`, so a built-in name is never looked up here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """`run_store_command`: run an external program for a store, and wait for it to exit."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import Final

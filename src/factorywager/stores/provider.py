@@ -1,7 +1,5 @@
 """The `Provider` interface for adding a store, and the providers of the system keyrings."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from importlib import import_module

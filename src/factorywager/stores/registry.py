@@ -4,8 +4,6 @@ Installed packages are looked at only for a name that is not built in, and for a
 metadata costs more than a whole `get`.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """`RestClient`: a JSON API client with retries, and `RestStore`, the base class of the stores that use it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType

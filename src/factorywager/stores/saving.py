@@ -1,7 +1,5 @@
 """Wait for a store that confirms a write before it is on disk, as current KWallet does."""
 
-from __future__ import annotations
-
 from factorywager.flow import Flow
 from factorywager.flow.progress import OnProgress, ignore_progress
 

@@ -3,8 +3,6 @@
 For stores without change notifications. A snapshot must be cheap, because it is taken several times a second.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TypeAlias
 

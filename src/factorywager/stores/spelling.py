@@ -1,7 +1,5 @@
 """Naming conventions of stores: which expect ``DB_PASSWORD`` instead of ``db-password``, and which ignore case."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:

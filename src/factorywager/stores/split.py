@@ -6,8 +6,6 @@ Each moved service has one file in a directory (`registry.locate_moved_services`
 switches the service. A service is in exactly one of the two places: the other is never searched.
 """
 
-from __future__ import annotations
-
 import builtins
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence

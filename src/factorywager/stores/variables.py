@@ -1,7 +1,5 @@
 """The environment variables that tell each store where its secrets are, and those that hold its credentials."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 

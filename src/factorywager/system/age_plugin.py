@@ -3,8 +3,6 @@
 pyrage has a client too, but it runs the first match on ``PATH`` and cannot stop a plugin that hangs.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence

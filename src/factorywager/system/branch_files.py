@@ -1,7 +1,5 @@
 """Read the versions that some files have on other branches and in the history, with a fixed number of git calls."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Read files that exist on another git branch but not in the checked-out commit.  Nothing is written or fetched."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Sequence

@@ -3,8 +3,6 @@
 The child inherits no descriptors. It gets its own process group, so that its descendants are stopped with it.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A clock for time limits that must also run out while the machine sleeps."""
 
-from __future__ import annotations
-
 import sys
 import time
 

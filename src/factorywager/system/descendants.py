@@ -1,7 +1,5 @@
 """Find the processes that a command has started, even after they closed their descriptors or lost their parent."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Start programs that outlive this process: clipboard servers and cleaners, and the broker."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """`HttpConnection`: one HTTP/1.1 connection, direct or through a proxy, with a deadline on all I/O."""
 
-from __future__ import annotations
-
 import selectors
 import socket
 import ssl

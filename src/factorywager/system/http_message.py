@@ -3,8 +3,6 @@
 The grammar of responses is that of h11, which the tests compare it with.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import ItemsView, Mapping

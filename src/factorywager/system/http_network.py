@@ -3,8 +3,6 @@
 Plain HTTP requests never use a proxy, because they almost always go to localhost (see `stores.origin`).
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

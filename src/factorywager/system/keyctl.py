@@ -1,7 +1,5 @@
 """Call the Linux kernel keyring's system calls (keyctl(2), add_key(2)), which glibc does not wrap."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -1,7 +1,5 @@
 """Start the command of `run` on Windows, which has no exec; see `WindowsSupervisor`."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Functions of the C library that `os` lacks. `call` calls one with minimal overhead."""
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import Final

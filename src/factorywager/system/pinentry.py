@@ -1,7 +1,5 @@
 """Show a dialog with GnuPG's pinentry, which speaks the Assuan protocol on its standard streams."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from contextlib import suppress

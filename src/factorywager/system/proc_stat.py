@@ -1,7 +1,5 @@
 """Read a process's status from /proc/PID/stat on Linux; see proc_pid_stat(5)."""
 
-from __future__ import annotations
-
 import errno
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Stop a running `ChildProcess` and its descendants."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

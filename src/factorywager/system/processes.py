@@ -3,8 +3,6 @@
 No shell, and no search in the current directory.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Run the commands that a project's manifest specifies, if the user has allowed the project."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """Find git worktrees and repositories. ``.git`` is a file if the two are separate (gitrepository-layout(5))."""
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

@@ -3,8 +3,6 @@
 `schtasks /tr` takes at most 261 characters, and can set neither a working directory nor what happens on battery.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from html import escape
 from typing import Final

@@ -1,7 +1,5 @@
 """The variables that a scheduler gives to its commands by itself."""
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

@@ -3,8 +3,6 @@
 python.org's Python for macOS has none until the user runs its ``Install Certificates.command``.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

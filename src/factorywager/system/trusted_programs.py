@@ -4,8 +4,6 @@
 directory of the project. Any dependency can install a program there, so those directories are never searched.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

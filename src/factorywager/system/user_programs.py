@@ -1,7 +1,5 @@
 """`run_user_program`: run a program that may ask its user to unlock something, such as sops or op."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import Final

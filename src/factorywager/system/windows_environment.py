@@ -3,8 +3,6 @@
 ``os.environ`` converts every name to upper case.  Programs such as Terraform (``TF_VAR_region``) need the original.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import sys

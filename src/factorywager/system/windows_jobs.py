@@ -1,7 +1,5 @@
 """Windows job objects, which terminate a process together with everything that it has started."""
 
-from __future__ import annotations
-
 import ctypes
 import time
 from typing import Any, Final

@@ -5,8 +5,6 @@ runtime. For a batch file, which most of npm's programs are, CreateProcess start
 own language first (CVE-2024-24576): an argument such as ``R&D`` would end the command and begin another.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import re

@@ -3,8 +3,6 @@
 `isolated` works without pytest. The library never imports this package, and its names are imported lazily.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """`Caller`: calls the blocking and the asyncio API in the same way, so that one test covers both."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import threading

@@ -1,7 +1,5 @@
 """`isolated`: keep tests away from the real keyring and from each other, like the ``isolated_secrets`` fixture."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager

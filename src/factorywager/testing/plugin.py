@@ -1,7 +1,5 @@
 """The pytest plugin. It imports nothing until one of its fixtures is used."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 

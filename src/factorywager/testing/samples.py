@@ -1,7 +1,5 @@
 """Values and names that have broken credential stores before."""
 
-from __future__ import annotations
-
 LINE_ENDS = "tab\tand\nnewline\r\n"
 CONTROL_CHARACTERS = "\x01\x02\x1b[31m\x7f"
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}bom"

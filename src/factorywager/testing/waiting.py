@@ -1,7 +1,5 @@
 """`eventually`: poll a condition with a timeout, instead of sleeping for a fixed time."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

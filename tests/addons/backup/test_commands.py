@@ -1,7 +1,5 @@
 """`vault backup` and `vault restore` as their users type them."""
 
-from __future__ import annotations
-
 import json
 import os
 import plistlib

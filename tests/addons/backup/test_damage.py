@@ -1,7 +1,5 @@
 """A backup that is cut off or damaged is refused before anything is written; a restore that was killed is run again."""
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 

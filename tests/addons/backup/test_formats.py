@@ -1,7 +1,5 @@
 """A backup is an age file, and a recovery sheet is SLIP-0039: other programs can open both."""
 
-from __future__ import annotations
-
 import os
 import random
 import subprocess

@@ -1,7 +1,5 @@
 """`vault backup --to` and `vault restore --key` read keys as `age` does: both get the same files."""
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """No backup removes the last copy of a value that the store has lost, even if its name has another value by now."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

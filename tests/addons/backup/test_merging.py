@@ -1,7 +1,5 @@
 """What restoring does with entries that have changed since: as the guide says, in random histories."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, datetime, timedelta
 from itertools import groupby

@@ -1,7 +1,5 @@
 """docs/reference/backup.md opens a backup with age."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A restore writes all that it can, and reports the rest."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`--keep` does not remove the last backup from before a store was lost."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`vault restore` takes a recovery sheet as it is printed: typed, pasted, or in a file."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Sequence

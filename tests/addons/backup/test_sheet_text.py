@@ -1,7 +1,5 @@
 """A recovery sheet is found in any layout, and a mistake is reported under the number that the sheet prints."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

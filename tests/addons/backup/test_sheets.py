@@ -3,8 +3,6 @@
 ``recorded/sheets.json`` has example sheets that the releases wrote, without the printed private key. Do not edit it.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import sys

@@ -1,7 +1,5 @@
 """Large stores: memory and time grow no faster than what is in them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Backups of every kind of store, restored into each other."""
 
-from __future__ import annotations
-
 import errno
 import os
 import time

@@ -4,8 +4,6 @@
 https://c2sp.org/age step by step, so it shares no HPKE code with the product.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import hmac

@@ -1,7 +1,5 @@
 """`status` warns about a backup timer that saves nothing.  No scheduler runs here; `crontab` is a mock."""
 
-from __future__ import annotations
-
 import os
 import plistlib
 import re

@@ -1,7 +1,5 @@
 """Backups that are made while eight processes write without a pause, restored by another user in another home."""
 
-from __future__ import annotations
-
 import mmap
 import os
 import signal

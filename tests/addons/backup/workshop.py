@@ -1,7 +1,5 @@
 """What the tests of backups share: computers with a home of their own, and what is in their stores."""
 
-from __future__ import annotations
-
 import os
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`factorywager store bench` on the real GNOME Keyring, and `python benchmarks`."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Turns, samples and statistics. The clock is a mock, so no test depends on the machine's speed."""
 
-from __future__ import annotations
-
 import asyncio
 from itertools import pairwise
 

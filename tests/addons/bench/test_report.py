@@ -1,7 +1,5 @@
 """Ratios, goals, the tables and the pictures."""
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ET
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Processes that measure, and processes that are measured."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The broker's advice is pasted into another terminal, so on Windows it must suit every shell."""
 
-from __future__ import annotations
-
 import os
 
 

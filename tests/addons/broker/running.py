@@ -1,7 +1,5 @@
 """`Running`: a broker in a thread of the test, and clients that reach servers through it."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

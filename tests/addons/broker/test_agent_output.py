@@ -1,7 +1,5 @@
 """What an agent reads of a program's output: no value, however it is written, and no more than 100 kB."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

@@ -1,7 +1,5 @@
 """Blocked hosts: the answer to the client, the record, and `rule add --host`."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from pathlib import Path

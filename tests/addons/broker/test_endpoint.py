@@ -1,7 +1,5 @@
 """The startup of the broker's process, which the command of `run` waits for."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

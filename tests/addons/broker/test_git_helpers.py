@@ -1,7 +1,5 @@
 """Under the broker, git gets the same answers from the user's credential helpers, and changes nothing in them."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which git settings may leave the sandbox."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

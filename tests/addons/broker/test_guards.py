@@ -1,7 +1,5 @@
 """Single checks of the broker that its tests with real clients do not reach."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which servers an entry of `hosts` allows. Nothing here opens a connection."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """The broker's internal host name, to which credential helpers send the credentials of tools."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl

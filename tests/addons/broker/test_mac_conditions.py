@@ -1,7 +1,5 @@
 """What a broker meets on a Mac: linked CA files, a sweep of temporary files, and few open files."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

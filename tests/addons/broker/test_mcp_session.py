@@ -1,7 +1,5 @@
 """The environment in which agents start `fw agent mcp`, and its handling of invalid messages."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A broker of its own process: the memory that it takes does not depend on the length of a body."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl

@@ -1,7 +1,5 @@
 """Connections that are open when their rule is removed, or when the network goes away."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import subprocess

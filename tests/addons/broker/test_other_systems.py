@@ -1,7 +1,5 @@
 """What the broker says on systems other than Linux."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

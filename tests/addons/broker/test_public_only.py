@@ -1,7 +1,5 @@
 """The policy that lets only public servers pass, and plain HTTP.  Every connection goes to a server of the test."""
 
-from __future__ import annotations
-
 import http.client
 import http.server
 import socket

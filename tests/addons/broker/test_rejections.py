@@ -1,7 +1,5 @@
 """The text and format of each rejection, and that a request works once the missing rule or value is added."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Which of the user's files a sandbox gets.  The installations are mocks with the layouts of the real ones."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The authentication plugins of MariaDB and MySQL, tested against their servers' password hashes and a MySQL mock."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import sys

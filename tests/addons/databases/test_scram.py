@@ -1,7 +1,5 @@
 """A PostgreSQL login against scripted answers that no real server gives."""
 
-from __future__ import annotations
-
 import hashlib
 
 import pytest

@@ -1,7 +1,5 @@
 """`doctor` reports the project's and the user's files that cannot be read."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from harness.command_line import CommandLine

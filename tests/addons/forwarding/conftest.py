@@ -1,7 +1,5 @@
 """Two machines: one with a project and its vault, and one with an empty home and a checkout under another name."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Which entries are collected for another machine."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from factorywager.addons.forwarding.collect import add_variables

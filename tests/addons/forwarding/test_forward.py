@@ -1,7 +1,5 @@
 """`fw project forward`, and what the other side can read. Bubblewrap stands in for Docker."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

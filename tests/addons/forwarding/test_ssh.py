@@ -1,7 +1,5 @@
 """`fw project ssh` with the real ssh and a private sshd on loopback."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

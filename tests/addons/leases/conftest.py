@@ -1,7 +1,5 @@
 """A real OpenBao server that makes users of a real PostgreSQL server, and a project whose program needs one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

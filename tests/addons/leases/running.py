@@ -1,7 +1,5 @@
 """Commands whose leases are asked for, revoked or replaced while they run."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

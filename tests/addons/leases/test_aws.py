@@ -1,7 +1,5 @@
 """Short-lived AWS sessions, from a mock that checks signatures, tokens and policies."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

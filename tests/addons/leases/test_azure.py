@@ -1,7 +1,5 @@
 """Tokens for one resource, from mocks of Azure's login endpoint and of ``az``."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

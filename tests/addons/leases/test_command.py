@@ -1,7 +1,5 @@
 """User-written lease programs: their output is parsed only where a result is expected."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """Tokens of a GitHub App, from a mock of GitHub."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tokens of a service account, from a mock of Google Cloud that google-auth logs in to."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tokens of a service account, from a real kube-apiserver."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

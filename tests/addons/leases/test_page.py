@@ -1,7 +1,5 @@
 """The examples of the leases guide and reference, run unchanged."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Leases in this process: renewed when half of their time is over, and lost at no line of their code."""
 
-from __future__ import annotations
-
 import os
 import random
 import time

@@ -1,7 +1,5 @@
 """`fw run` revokes an expiring lease only once it has the next one, and loses neither."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Short-lived credentials are revoked however their run ends."""
 
-from __future__ import annotations
-
 import os
 import random
 import sys

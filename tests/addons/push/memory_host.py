@@ -1,7 +1,5 @@
 """`MemoryProject`: a project whose `fw` commands run in this process, against a host in memory."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from contextlib import closing

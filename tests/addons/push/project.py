@@ -1,7 +1,5 @@
 """`PushProject`: an imported project with a production profile, and fake CLIs of every host."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """A variable that only another branch has declared is not "removed", so nothing prunes it."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.model import __version__

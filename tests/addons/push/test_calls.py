@@ -1,7 +1,5 @@
 """The calls that each host's CLI gets, and the names and values that it must not get. No CLI runs here."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Dotenv files belong to a checkout, so only the one that pushed their lines may change them on a host."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

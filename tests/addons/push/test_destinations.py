@@ -1,7 +1,5 @@
 """A profile goes only to the place that it went to before, and a place gets only one profile."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """`fw push fly` against a stand-in. The expected results come from the source of flyctl 0.3.178 and 0.4.87."""
 
-from __future__ import annotations
-
 import os
 from types import SimpleNamespace
 

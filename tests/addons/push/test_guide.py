@@ -1,7 +1,5 @@
 """`fw push` at a terminal, as docs/guides/deploy.md shows it, and the format of its record."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """When a checkout's dotenv lines may change a value on a host. test_checkouts.py has it with git's worktrees."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Whose value a variable has, by all that it is built from, and so whether a push sends it. The host is in memory."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing, contextmanager
 from pathlib import Path

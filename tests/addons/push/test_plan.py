@@ -1,7 +1,5 @@
 """`plan_step` decides as the table of reasons in docs/reference/deploy.md says."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.addons.push.plan import PushRequest, plan_step

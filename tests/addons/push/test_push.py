@@ -1,7 +1,5 @@
 """`fw push` against fake CLIs: the plan, the records and the failures. The real CLIs are in test_real_*.py."""
 
-from __future__ import annotations
-
 import json
 import re
 import signal

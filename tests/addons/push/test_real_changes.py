@@ -1,7 +1,5 @@
 """Later pushes through the real gh, vercel and wrangler: what is out of date, overwritten or deleted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Pushes that fail with the real gh, vercel and wrangler: the error says why, and the next push finishes the work."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

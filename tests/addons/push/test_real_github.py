@@ -1,7 +1,5 @@
 """Which repository the real gh writes to, at its oldest supported version and its newest."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

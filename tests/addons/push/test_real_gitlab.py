@@ -1,7 +1,5 @@
 """The recipe for GitLab in docs/reference/deploy.md, with the real glab and a mock of GitLab's API."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What reaches a host through the real gh, vercel and wrangler, each of which changes some values and exits with 0."""
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The real vercel, at the oldest and the newest version: which project a push reaches, and what else it changes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which variables a target gets, and with which values. `fw push` runs in this process, against a host in memory."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

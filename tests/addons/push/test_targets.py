@@ -1,7 +1,5 @@
 """Which target a command line means, and when its destination stops a push. The host is in memory."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A change with `--store team` reports the hosts that still have the old value."""
 
-from __future__ import annotations
-
 import pytest
 
 from .project import NEW, VERCEL

@@ -1,7 +1,5 @@
 """A push holds back what the team has replaced, and warns of what an outsider knows. The host is in memory."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 
 import pytest

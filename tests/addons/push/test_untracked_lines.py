@@ -1,7 +1,5 @@
 """A push skips a value with an inherited line that only this computer has, or that a committed line would cut."""
 
-from __future__ import annotations
-
 import pytest
 
 from .project import MAIL, NEW, SESSION, TEST, VERCEL

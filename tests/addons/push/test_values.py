@@ -1,7 +1,5 @@
 """Every variable that holds a secret has a row, with the value that the app would get and nothing from the shell."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

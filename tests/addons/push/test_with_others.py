@@ -1,7 +1,5 @@
 """`fw push` beside the other features. tests/rules has it with teams, monorepos, hooks and forwarding."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """What a push writes, what it asks first, and what it records of each write. The host is in memory."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 

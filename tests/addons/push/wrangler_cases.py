@@ -1,7 +1,5 @@
 """Configurations, and the Worker that wrangler uses for each. test_real_cloudflare.py checks them against wrangler."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from pathlib import Path

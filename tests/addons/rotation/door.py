@@ -1,7 +1,5 @@
 """`Door`: a rotation target that needs no server, and fails on request."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

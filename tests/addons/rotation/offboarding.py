@@ -1,7 +1,5 @@
 """A team with a host and a target, for the tests of `rotate --exposed`. The host and the target are folders."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

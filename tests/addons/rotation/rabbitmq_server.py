@@ -1,7 +1,5 @@
 """A real RabbitMQ server, and its users whose passwords are rotated."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A real SSH server with one user."""
 
-from __future__ import annotations
-
 import getpass
 import os
 import socket

@@ -1,7 +1,5 @@
 """Rotation of AWS access keys and secrets, on a mock that checks signatures and policies and allows two keys."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """Requests to AWS about access keys: the signing region, and retries while AWS is busy."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

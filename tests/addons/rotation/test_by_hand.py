@@ -1,7 +1,5 @@
 """The user creates the new value and revokes the old one; the driver checks both with the issuer."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

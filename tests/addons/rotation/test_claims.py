@@ -1,7 +1,5 @@
 """Two machines with one remote store do not rotate the same entry at once."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The `rotate` command, with and without a manifest."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The `command` driver runs the user's own rotation program, as in docs/reference/rotation.md."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A rotation replaces the password inside a stored value, and keeps every other byte."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """`rotate --exposed`: replace, push, and only then revoke what a removed member or an outsider knows."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 from pathlib import Path

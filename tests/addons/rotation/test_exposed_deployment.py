@@ -3,8 +3,6 @@
 The app's deployed password must log in after every step and at every write to the host.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """`rotate --exposed` with a user who mistypes, enters an unfit value, or undoes a step."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Each place outside the team file where an exposed value may be in use. test_stray_values.py has the journeys."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

@@ -1,7 +1,5 @@
 """The first step of `rotate --exposed`: which values it replaces, and which new values it accepts."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

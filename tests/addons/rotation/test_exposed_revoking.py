@@ -1,7 +1,5 @@
 """`rotate --exposed` revokes an old value only when nothing uses it, and reports success only when nothing is left."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from unittest.mock import patch

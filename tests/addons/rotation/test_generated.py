@@ -1,7 +1,5 @@
 """`--driver generated` replaces all of a random key, whatever its symbols, and only the password of a longer text."""
 
-from __future__ import annotations
-
 import base64
 import json
 import random

@@ -1,7 +1,5 @@
 """A rotation stops before it would leave the store without a valid value. The targets are mocks."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 

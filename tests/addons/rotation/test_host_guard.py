@@ -1,7 +1,5 @@
 """Which hosts `HostGuard` finds, and each step that asks it. Commands run in this process, with a host in memory."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from pathlib import Path

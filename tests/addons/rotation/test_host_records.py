@@ -1,7 +1,5 @@
 """A rotation waits for what a push has recorded: skipped secrets, built values, and copies of a password."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

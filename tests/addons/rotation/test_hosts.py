@@ -1,7 +1,5 @@
 """A rotation asks the push records before a value stops working. The host and the target are folders."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A rotation in a team starts from the team's current value, and only if its result can reach the team."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 from pathlib import Path

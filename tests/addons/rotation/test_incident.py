@@ -1,7 +1,5 @@
 """`rotate --leaked --all`: a checklist of every secret, which can be resumed."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

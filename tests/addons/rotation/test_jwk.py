@@ -1,7 +1,5 @@
 """Public keys as JSON Web Keys, compared with what Node makes of the same private keys."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """A new signing key is published before it signs; the old key is removed when its last token has expired."""
 
-from __future__ import annotations
-
 import json
 import socket
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """A value that `scan` finds where others may have seen it is due at once, if the project requires that."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from functools import partial

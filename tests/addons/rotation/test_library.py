@@ -1,7 +1,5 @@
 """`Rotation`, in the blocking and the async API."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

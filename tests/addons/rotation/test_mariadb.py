@@ -1,7 +1,5 @@
 """Passwords of real servers of MariaDB and MySQL are rotated: both are valid for a while, and no log shows them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Tokens and secret ids of a real OpenBao server are rotated."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

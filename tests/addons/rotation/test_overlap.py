@@ -1,7 +1,5 @@
 """A rotation keeps the old value valid for as long as it was asked to, or changes nothing."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Both sides of the conditions that let a rotation change a value, or use credentials. The targets are mocks."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from types import SimpleNamespace
 

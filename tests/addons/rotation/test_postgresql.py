@@ -1,7 +1,5 @@
 """Passwords of a real PostgreSQL server are rotated, and no password reaches its log."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Rotation of PostgreSQL roles with their own settings and limits, and with poolers and standbys."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any

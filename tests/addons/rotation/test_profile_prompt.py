@@ -1,7 +1,5 @@
 """A rotation says which profile gets the value that the user is about to paste."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """`rotate` in a project with several profiles."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Passwords of a real RabbitMQ server are rotated.  It takes ten seconds to start, so all tests are long."""
 
-from __future__ import annotations
-
 import hashlib
 import struct
 from base64 import b64encode

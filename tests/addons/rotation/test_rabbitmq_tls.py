@@ -1,7 +1,5 @@
 """`rotate` verifies a real RabbitMQ server's certificate, on its AMQP port and on its management interface."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A rotation changes nothing if the app's client may be using another server than its URL names."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from unittest.mock import MagicMock, Mock

@@ -1,7 +1,5 @@
 """Passwords of real Redis and Valkey servers are rotated: both are valid for a while, and no listener sees one."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Old values are revoked through their issuer's revocation API. The issuer is always a mock on this machine."""
 
-from __future__ import annotations
-
 import base64
 import json
 import sys

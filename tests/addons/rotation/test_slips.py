@@ -1,7 +1,5 @@
 """After a restore or an interruption, `fw` says that a real PostgreSQL server may reject the stored password."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """A key that logs in to a real SSH server is rotated, with the options of its line."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from collections.abc import Iterator

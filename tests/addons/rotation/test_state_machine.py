@@ -1,7 +1,5 @@
 """A rotation loses nothing, wherever it is killed and whatever its target answers."""
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 from typing import Any

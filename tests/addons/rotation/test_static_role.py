@@ -1,7 +1,5 @@
 """A real OpenBao server replaces the password of a user of a real PostgreSQL server, and the entry follows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

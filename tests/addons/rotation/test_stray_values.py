@@ -1,7 +1,5 @@
 """Exposed values that this checkout's team file does not have: on a branch, in the user's store, or on a host."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A rotation changes both the team file and the user's copy, and an undo picks the rotation that the user means."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

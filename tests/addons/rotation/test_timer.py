@@ -1,7 +1,5 @@
 """`rotate --install-timer`: what each scheduler gets, read or run by the scheduler's own rules."""
 
-from __future__ import annotations
-
 import plistlib
 import re
 import shlex

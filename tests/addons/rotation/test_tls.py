@@ -3,8 +3,6 @@
 PostgreSQL is in tests/addons/broker/databases/test_postgresql_tls.py.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """One rotation updates every app of a workspace that has the credential."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import shutil

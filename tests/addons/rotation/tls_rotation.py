@@ -1,7 +1,5 @@
 """Checks a rotation against a server whose certificate may be rejected."""
 
-from __future__ import annotations
-
 from addons.rotation.campaign import SERVICE, store, stored
 from factorywager.errors import ArgumentValueError, PlatformError
 from harness.in_process import fw

@@ -1,7 +1,5 @@
 """A user for the tests that plan a sandbox without starting one."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a sandbox shares and what it leaves behind. The test itself writes what the command would."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Both sides of the conditions under which a sandbox reads the store, shows a file, or moves one of git's aside."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

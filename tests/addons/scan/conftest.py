@@ -1,7 +1,5 @@
 """What the tests of scanning share: values that are hard to find, and a way to search without a command line."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

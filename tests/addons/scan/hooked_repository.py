@@ -1,7 +1,5 @@
 """`Repository`: one whose hooks search for an entry of the vault, with git itself."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Limits that depend on how `tarfile` and `zipfile` work. CI runs quick tests like these on the newest Python."""
 
-from __future__ import annotations
-
 import gzip
 import tarfile
 import zipfile

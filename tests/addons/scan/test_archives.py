@@ -1,7 +1,5 @@
 """Archives of every format: nested, damaged, encrypted, and decompression bombs."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -1,7 +1,5 @@
 """The `scan` command: its options, output, exit status and hook."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Hooks exclude the same as a scan of the files: paths in `.fwignore` files that git tracks, and baselines."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Archives of other programs, archives that are damaged, and archives that would take all memory."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import os

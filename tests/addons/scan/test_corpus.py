@@ -1,7 +1,5 @@
 """A planted corpus: every value in every encoding and place among real files, all found, and nothing else."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import lzma

@@ -1,7 +1,5 @@
 """How many example credentials `scan --unknown` finds in common contexts, and how few false positives it has."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Dumps that databases write themselves."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """Compressed data embedded in text, as real programs write it."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

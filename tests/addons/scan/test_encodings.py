@@ -1,7 +1,5 @@
 """A secret is found as other programs' encoders write it, at any offset in the data."""
 
-from __future__ import annotations
-
 import base64
 import json
 import unicodedata

@@ -1,7 +1,5 @@
 """A searcher that compiles only the patterns that the data may contain finds the same as one that compiles all."""
 
-from __future__ import annotations
-
 import random
 import re
 import secrets

@@ -1,7 +1,5 @@
 """Which entries a scan searches for: all that can be found, and each of the others is listed with its reason."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A report as evidence: its contents, who can verify it, and that any changed bit is detected."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -1,7 +1,5 @@
 """Tiny repositories that git expands to gigabytes, and damaged history: the rest is still searched."""
 
-from __future__ import annotations
-
 import hashlib
 import struct
 import subprocess

@@ -1,7 +1,5 @@
 """Who can read a copy, judged by file and folder permissions and by a repository's remote branches."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

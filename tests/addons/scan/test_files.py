@@ -1,7 +1,5 @@
 """Secrets in files: the scan reports where they are, and what it could not search."""
 
-from __future__ import annotations
-
 import base64
 import os
 import socket

@@ -1,7 +1,5 @@
 """A scan is a flow: asyncio runs it without blocking its loop, and canceling it leaves nothing behind."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

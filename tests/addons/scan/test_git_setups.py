@@ -1,7 +1,5 @@
 """A scan below a repository's top folder, and with other versions and settings of git."""
 
-from __future__ import annotations
-
 import os
 import shutil
 

@@ -1,7 +1,5 @@
 """Hooks that git no longer runs, and hooks that are committed; with real git and husky, and a mock of lefthook."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

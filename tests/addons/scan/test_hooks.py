@@ -1,7 +1,5 @@
 """Git's hooks: what they search, how they survive, and that they run nothing of the work tree; with git itself."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

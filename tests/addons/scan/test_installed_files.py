@@ -1,7 +1,5 @@
 """`scan --unknown` ignores look-alikes in installed packages that are unmodified since their download."""
 
-from __future__ import annotations
-
 import hashlib
 from base64 import urlsafe_b64encode
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Which commands create the store's fingerprint key (read-only ones never do), and what works without it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

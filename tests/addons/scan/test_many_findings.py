@@ -1,7 +1,5 @@
 """What a finding costs does not grow with the number of findings."""
 
-from __future__ import annotations
-
 import base64
 import quopri
 import re

@@ -1,7 +1,5 @@
 """A hook stops a new copy of a secret, and passes one that the file already had."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

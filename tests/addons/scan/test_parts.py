@@ -1,7 +1,5 @@
 """A copy of a part of a stored value is reported as a copy of the entry."""
 
-from __future__ import annotations
-
 import base64
 import json
 import subprocess

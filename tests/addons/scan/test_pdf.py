@@ -1,7 +1,5 @@
 """Text in PDF, as its writers set it: in pieces, by the numbers of glyphs, in digits of base 85, and encrypted."""
 
-from __future__ import annotations
-
 import base64
 import zlib
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`find_possible_secrets` finds the same as `SecretDetector` with the engine, in generated text and in real files."""
 
-from __future__ import annotations
-
 import random
 import sysconfig
 from collections.abc import Callable

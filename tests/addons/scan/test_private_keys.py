@@ -1,7 +1,5 @@
 """`scan --unknown` tells private keys apart, and says which have a passphrase.  The keys come from real programs."""
 
-from __future__ import annotations
-
 import json
 import struct
 import subprocess

@@ -1,7 +1,5 @@
 """`scan`, `prove` and the git hooks search for every value of a project, wherever `run` gets it from."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Reports that can be checked: on one page, sealed, without any value."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from html.parser import HTMLParser

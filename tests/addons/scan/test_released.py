@@ -8,8 +8,6 @@
     get proof-key --service com.factorywager.scan        # and fingerprint-key
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from pathlib import Path

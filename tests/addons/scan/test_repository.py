@@ -1,7 +1,5 @@
 """Git history: every object is searched, however it is stored, and reported with its commit and path."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Excluded files are counted and make a report incomplete, and an invalid ignore file affects no other."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The hooks allow a sample value from the committed `.env.example`, but block a secret that is added to that file."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """The summary of `fw scan`: the result comes first, and nothing that was skipped is hidden."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE

@@ -1,7 +1,5 @@
 """`scan --unknown` finds text that looks like a secret and is in no store."""
 
-from __future__ import annotations
-
 import random
 import string
 from collections.abc import Callable

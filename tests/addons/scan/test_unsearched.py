@@ -1,7 +1,5 @@
 """A report claims only what it searched: a path that could not be searched is a failure, and in the sealed report."""
 
-from __future__ import annotations
-
 import os
 import socket
 from pathlib import Path

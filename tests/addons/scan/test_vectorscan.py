@@ -1,7 +1,5 @@
 """An engine that finds nothing, too little or too much is an error, and never a clean report."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A machine and another store; both are vaults, unless a test needs a server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`Machine`: a user's computer, with a vault of its own, whose entries are kept in step with another store."""
 
-from __future__ import annotations
-
 import os
 import random
 import signal

@@ -1,7 +1,5 @@
 """Starts a mock of each hosted store that can be synced with."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Two machines and one server: whatever is changed where, and wherever a sync is killed, all end up the same."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

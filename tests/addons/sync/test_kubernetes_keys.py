@@ -1,7 +1,5 @@
 """A Secret whose keys are variable names, on a real kube-apiserver; kubectl writes it and reads it back."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`Sync`, in both facades; docs/guides/sync.md has an example that runs."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

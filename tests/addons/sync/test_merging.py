@@ -1,7 +1,5 @@
 """The changes that a sync makes, and the entries that it leaves alone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A store that was restored from a copy: nothing older replaces or deletes what is newer in the other store."""
 
-from __future__ import annotations
-
 import random
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Sync features beyond merging: preferring the newer value, showing renames, and reporting missing permissions."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterator

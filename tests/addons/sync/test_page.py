@@ -1,7 +1,5 @@
 """The commands of docs/guides/sync.md, run unchanged against a real OpenBao server."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

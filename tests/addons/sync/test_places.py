@@ -1,7 +1,5 @@
 """A sync knows which account, cluster and profile it last met. OpenBao and Kubernetes are real; the rest are mocks."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

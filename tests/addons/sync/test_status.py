@@ -1,7 +1,5 @@
 """The time of the last sync is local on a terminal, and ISO 8601 for scripts."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

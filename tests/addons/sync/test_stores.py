@@ -1,7 +1,5 @@
 """The same sync tests for every kind of shared store. Hosted services are mocks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any

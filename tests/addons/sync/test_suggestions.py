@@ -1,7 +1,5 @@
 """A mistyped remote or store gets a suggestion, and the mistyped word is not repeated."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.addons.sync.remote import SyncRemote, select_remote

@@ -1,7 +1,5 @@
 """`team push` and `team pull`, as two members use them with a git repository."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """`team push` and `team pull` at a workspace's root cover its apps."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

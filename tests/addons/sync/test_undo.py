@@ -1,7 +1,5 @@
 """Undoing a sync never deletes the last copy of a value."""
 
-from __future__ import annotations
-
 from factorywager.stores.vault.store import VaultStore
 
 from .machines import Machine, fill, held

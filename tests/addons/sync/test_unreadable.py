@@ -1,7 +1,5 @@
 """One unreadable entry of the user's keyring does not stop the push of another."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.servers.raw_service import bun_attributes

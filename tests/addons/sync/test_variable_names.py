@@ -1,7 +1,5 @@
 """A variable that a remote holds under its own name.  The cloud services are mocks, because they cannot run here."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

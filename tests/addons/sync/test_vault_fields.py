@@ -1,7 +1,5 @@
 """One secret with many fields as a service, on real OpenBao and Vault servers; their own CLI reads it back."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """`sync watch` pulls remote changes soon after they happen, and optionally pushes local ones."""
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

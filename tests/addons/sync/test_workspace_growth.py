@@ -1,7 +1,5 @@
 """At a workspace's root, the work that grows with the team file or the records is not repeated for each app."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`VariableProject`: a project that declares two variables, driven through the command line."""
 
-from __future__ import annotations
-
 import sys
 
 from harness.command_line import CommandLine

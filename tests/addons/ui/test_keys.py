@@ -1,7 +1,5 @@
 """The keys work as in k9s and lazygit, none that moves leads to a change, and 80 columns are enough."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

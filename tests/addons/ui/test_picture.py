@@ -1,7 +1,5 @@
 """docs/screen.svg shows the terminal UI with example data; `--write-pages` draws it."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterator

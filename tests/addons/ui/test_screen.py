@@ -1,7 +1,5 @@
 """What `fw ui` shows at each terminal size, and how it clears a value after showing it."""
 
-from __future__ import annotations
-
 import gc
 from contextlib import closing
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """`fw ui` on real terminals: it leaves no output behind."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

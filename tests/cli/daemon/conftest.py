@@ -1,7 +1,5 @@
 """`Ready`: the client, compiled, with the plain program beside it, and a home that both use."""
 
-from __future__ import annotations
-
 import copy
 import os
 import shutil

@@ -1,7 +1,5 @@
 """TAB gets the same answer from the daemon as from the plain program, in bash, zsh and fish."""
 
-from __future__ import annotations
-
 import select
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """Cases in which a daemon could change a result: plugins, slow readers, time limits, large input, and warnings."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import signal

@@ -1,7 +1,5 @@
 """Whatever happens to the daemon, a command gives the same result as without one."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The daemon serves `fw run` in a project that `fw import` made, and follows its dotenv files."""
 
-from __future__ import annotations
-
 import json
 import re
 

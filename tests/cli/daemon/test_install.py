@@ -1,7 +1,5 @@
 """The client in a wheel, and in an environment: `hatch_build.py`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

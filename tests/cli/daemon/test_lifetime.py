@@ -1,7 +1,5 @@
 """A daemon starts only where it keeps no other process waiting, and exits when it is no longer useful."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The daemon does not keep a login open. Ordinary files stand in for logind's cgroups."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The real client in a virtual environment, made by hand, whose Python an upgrade has removed or replaced."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

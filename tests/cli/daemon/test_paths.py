@@ -1,7 +1,5 @@
 """Workers share the paths of keyring items; after any change, `run` still gives the plain program's result."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

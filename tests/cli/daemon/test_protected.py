@@ -1,7 +1,5 @@
 """The daemon never unlocks a protected secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import LockedError

@@ -1,7 +1,5 @@
 """The daemon gives the same status, output, errors, files and audit records as the plain program."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """A client whose execution context differs from the daemon's falls back to the plain program."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Sequence

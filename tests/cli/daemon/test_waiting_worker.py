@@ -1,7 +1,5 @@
 """The waiting worker has a session with GNOME Keyring; whatever happens meanwhile, a command's result is right."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

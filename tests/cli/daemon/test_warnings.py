@@ -1,7 +1,5 @@
 """`fw run` prints a warning once, before the program starts, with the daemon as without it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`--copy`: the value is on the clipboard of a real desktop or terminal and nowhere else, and is gone in time."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

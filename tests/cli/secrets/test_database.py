@@ -1,7 +1,5 @@
 """`store-db` takes the URL that `get-db --url` prints, and no URL that says more than its five entries can hold."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.api.database import DatabaseCredentials, parse_url

@@ -1,7 +1,5 @@
 """`fw delete --all --service NAME` deletes one service, and only when the user has confirmed it."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

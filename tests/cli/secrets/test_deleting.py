@@ -1,7 +1,5 @@
 """A deletion reaches no further than the user meant, and a move to the team file says what is left to do."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`edit`: real editors leave no text on disk. Tests of what is stored use a script as the editor."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -1,7 +1,5 @@
 """A variable that is delivered as a file takes the file's contents, and not its path."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.cli.secrets.mistyped_paths import is_mistyped_path

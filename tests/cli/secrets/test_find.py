@@ -1,7 +1,5 @@
 """`find` prints references that other commands accept."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

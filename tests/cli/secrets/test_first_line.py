@@ -1,7 +1,5 @@
 """`--lines`: a secret written as `pass` keeps them has the password in its first line."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.cli.secrets.first_line import is_pass_entry

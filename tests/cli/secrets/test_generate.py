@@ -1,7 +1,5 @@
 """`set --generate` stores a random value in the requested form, and shows it only on request."""
 
-from __future__ import annotations
-
 import string
 from collections import Counter
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """The limits on names and patterns, and text that looks like syntax."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from concurrent.futures import ThreadPoolExecutor

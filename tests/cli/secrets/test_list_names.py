@@ -1,7 +1,5 @@
 """`list --names` and `--count` have only the store's own entries, which a script can copy and delete."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """At a workspace's root, `list` and `status` cover the apps, and say what the team lacks."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The entry that a new secret gets in a project, and whether its name becomes a variable."""
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Creating a profile with `--profile NEW`, listing the profiles, and what `check` says that one inherits."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

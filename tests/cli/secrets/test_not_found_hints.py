@@ -1,7 +1,5 @@
 """A name taken from a file or a project resolves to its entry, or the hint suggests that entry."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

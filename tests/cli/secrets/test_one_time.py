@@ -1,7 +1,5 @@
 """`otp` gives the codes of RFC 6238 and of oathtool, from the setup keys and URLs that services show."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from base64 import b32encode

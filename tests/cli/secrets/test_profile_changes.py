@@ -1,7 +1,5 @@
 """A command that changes a secret under a profile leaves the values of inherited profiles alone."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """`copy` and `rename` keep history and dates, lose or overwrite nothing, and report references to the old name."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

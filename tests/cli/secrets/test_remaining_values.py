@@ -1,7 +1,5 @@
 """Commands in a project say so when a name keeps a value elsewhere, and never guess past a broken manifest."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

@@ -1,7 +1,5 @@
 """In a project's services, `STRIPE_KEY` and `stripe-key` are one secret for every command, and `run` follows it."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

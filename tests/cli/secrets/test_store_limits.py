@@ -1,7 +1,5 @@
 """A name or value over a store's limit is rejected before a change of several steps begins."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

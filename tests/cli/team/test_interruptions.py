@@ -1,7 +1,5 @@
 """The commands that write two team files, killed at every write, and run beside a push."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """`team add`, `remove`, `list`, `resolve` and `repair` in a team with a restricted profile."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

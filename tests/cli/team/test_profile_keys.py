@@ -1,7 +1,5 @@
 """`fw team add NAME KEY --profile P` gives a server that profile, and nothing else."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.colleagues import LIVE

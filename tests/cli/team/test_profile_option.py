@@ -1,7 +1,5 @@
 """`fw team add` and `fw team remove` work on one profile only if the user has typed it."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.colleagues import DEVELOPMENT

@@ -1,7 +1,5 @@
 """`fw team restrict`, as the team guide describes it."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 

@@ -1,7 +1,5 @@
 """Each check of `fw team restrict` and `fw team trust`. test_restrict.py and test_members.py have the journeys."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """A colleague on a branch from before the team must not create a second one, which git would merge with the first."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """What is pasted at a terminal is stored as it would be from a pipe, apart from its newlines, or is rejected."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """What happens at a terminal: hidden answers, new passphrases, Ctrl-C, colours."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

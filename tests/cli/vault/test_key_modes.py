@@ -1,7 +1,5 @@
 """The vault's key modes as a user has them: one process makes, another unlocks, a third reads."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Machines of people who have installed the program and nothing else, in five settings."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Projects with a `.env` file, as their developers have them.  Each program prints the secret that it has got."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Reads the README's commands, and follows the parts that are also tried with each installer."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

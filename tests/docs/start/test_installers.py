@@ -1,7 +1,5 @@
 """A release from `.ci/release`, installed with pip, pipx and uv outside the checkout, follows the README."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The pages under docs/start, followed word for word by people who have just installed the program."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Callable

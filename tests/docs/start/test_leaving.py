@@ -1,7 +1,5 @@
 """docs/start/leave.md gives every file, tool and timer back.  systemctl, crontab and uv are mocks."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Follow the README at a terminal, on each system."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

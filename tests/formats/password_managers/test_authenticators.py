@@ -3,8 +3,6 @@
 The apps only run on phones, so the files are built here, in the layouts of their exports.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import subprocess

@@ -1,7 +1,5 @@
 """`fw secret migrate` of exports: the names and values of their fields, and the report of what stays."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

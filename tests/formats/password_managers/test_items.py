@@ -1,7 +1,5 @@
 """Notes, attachments, seeds and deleted items in the exports of Bitwarden and 1Password, built in their layouts."""
 
-from __future__ import annotations
-
 import io
 import json
 import zipfile

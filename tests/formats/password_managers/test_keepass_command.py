@@ -1,7 +1,5 @@
 """`migrate` opens a KeePass database, and no database makes it use unbounded time or memory."""
 
-from __future__ import annotations
-
 import zlib
 from pathlib import Path
 

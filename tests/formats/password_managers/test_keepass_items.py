@@ -1,7 +1,5 @@
 """References, seeds, notes and attachments of a database that KeePassXC wrote, compared with `keepassxc-cli`."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from base64 import b32encode, b64encode

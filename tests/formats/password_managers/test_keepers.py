@@ -1,7 +1,5 @@
 """Password managers' own files: KeePass databases as pykeepass and KeePassXC have them, 1Password's archive."""
 
-from __future__ import annotations
-
 import io
 import json
 import logging

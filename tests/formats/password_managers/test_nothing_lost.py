@@ -3,8 +3,6 @@
 The layouts follow the sample exports and importers of Bitwarden, Proton Pass and pass-import. No exporter runs here.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Exports of password managers, written by hand in each exporter's layout; KeePassXC's comes from the real program."""
 
-from __future__ import annotations
-
 import io
 import json
 import subprocess

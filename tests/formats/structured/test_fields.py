@@ -1,7 +1,5 @@
 """Documents of fields, in which names and marks stand beside the values; and documents as people write them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import pytest

@@ -1,7 +1,5 @@
 """Editing one value of a JSONC document keeps everything else."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.formats.structured.json_editing import append_value, delete_value, load_json, set_value

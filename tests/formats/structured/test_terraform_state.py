@@ -1,7 +1,5 @@
 """A state of Terraform: what it marks is a secret, and the file stays as it is."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

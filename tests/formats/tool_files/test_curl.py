@@ -1,7 +1,5 @@
 """A remark warns where curl reads a netrc file unlike Python. curl sends what it read to this machine."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path

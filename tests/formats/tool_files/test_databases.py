@@ -1,7 +1,5 @@
 """What is read in the files of database clients is what the clients read, however it is written; or it is refused."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``auth`` in docker's configuration: the password that docker sends, and a file that docker still reads afterwards."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """The file in which python-keyring keeps passwords on servers: read as it reads them, and left whole for it."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

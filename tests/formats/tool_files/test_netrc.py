@@ -1,7 +1,5 @@
 """Keywords that other programs add to a netrc file."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import CorruptError

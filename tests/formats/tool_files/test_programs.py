@@ -1,7 +1,5 @@
 """Each program reads in its file what is read here, before a migration and after it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

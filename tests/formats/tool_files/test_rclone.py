@@ -1,7 +1,5 @@
 """rclone's configuration: its passwords are obscured there, and other programs need them as they are."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import CorruptError

@@ -8,8 +8,6 @@
 Start these CLIs only here: they check for updates and send telemetry, and this machine has no network but loopback.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterable, Mapping, Sequence

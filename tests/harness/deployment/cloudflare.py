@@ -1,7 +1,5 @@
 """Install wrangler on a `Deployment`, and log it in to the mock."""
 
-from __future__ import annotations
-
 from ..conda import install_programs
 from ..mocks.hosts.cloudflare import Cloudflare
 from ..mocks.hosts.host import TOKEN

@@ -1,7 +1,5 @@
 """Install gh on a `Deployment`, and log it in to the mock."""
 
-from __future__ import annotations
-
 from ..conda import install_programs
 from ..mocks.hosts.github import GitHub
 from ..mocks.hosts.host import TOKEN

@@ -1,7 +1,5 @@
 """Install vercel on a `Deployment`, and log it in to the mock."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

@@ -1,7 +1,5 @@
 """`Moto`: a double of AWS on loopback, which boto3, AWS's own client, accepts.  It checks signatures and policies."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """`Entra`: a double of Azure's login, for a service principal; `KeyVault`: the same with a vault."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """`Conjur`: a double of CyberArk's server, over its REST interface, as its own client uses it."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

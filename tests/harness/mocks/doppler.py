@@ -1,7 +1,5 @@
 """`DopplerApi`: a double of Doppler's REST interface (v3), for one config, as its command line uses it."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """`FullStore`: a store with every ability, which says what was asked of it; `Recorder`: a link that remembers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ Paths, statuses and members follow GitHub's OpenAPI description (github.com/gith
 of errors are those that users of GitHub quote.  PyJWT checks how an app signs in.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import socket

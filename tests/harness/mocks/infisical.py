@@ -1,7 +1,5 @@
 """`InfisicalApi`: a double of Infisical's REST interface, for one folder, as its own library for Python uses it."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """`Issuer`: doubles of issuers that revoke a credential that they are sent, each as it documents that."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

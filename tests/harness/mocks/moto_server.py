@@ -17,8 +17,6 @@ Moto runs no function that rotates a secret.  `rotated` does the four steps of o
 what the function would change is the file ``accepted/SECRET`` in the home of the server.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

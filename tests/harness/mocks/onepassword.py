@@ -1,7 +1,5 @@
 """`Connect`: a double of 1Password's Connect server, over its REST interface (v1), as its own client uses it."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

@@ -3,8 +3,6 @@
 Installing it runs ``report.py`` in the project, if there is one.  The package managers are real.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import io

@@ -1,7 +1,5 @@
 """`Prompter`: the dialog's double as a test sees it: what it will answer, and which dialogs were shown."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import sys

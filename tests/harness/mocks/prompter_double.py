@@ -14,8 +14,6 @@ The prompts' protocol is gcr 3.41's (gcr-system-prompter.c); a password travels 
 (gcr-secret-exchange.c, ``sx-aes-1``: Diffie-Hellman over the 1536-bit MODP group, HKDF-SHA256, AES-128-CBC).
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

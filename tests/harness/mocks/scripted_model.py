@@ -4,8 +4,6 @@ It speaks OpenAI's Responses (Codex) and chat completions (OpenCode) and Gemini'
 tool results in a request, and answers with the next call, or with `FAREWELL` after the last.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import socket

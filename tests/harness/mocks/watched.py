@@ -1,7 +1,5 @@
 """`Watched`: the memory store, counting what reaches it; `Clock`: one that a test moves."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from factorywager import MemoryStore

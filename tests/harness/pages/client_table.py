@@ -1,7 +1,5 @@
 """`ClientTable`: the list and the table of clients in docs/reference/agents.md, which say what the tests saw."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`Matrix`: the table of tool versions and error messages, whose cells are what the tests saw the tools say."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

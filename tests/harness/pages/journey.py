@@ -11,8 +11,6 @@ A prompt appears as it does on the screen: with its answer (``[y/N]: y``), or wi
     <!-- continues -->                      the last command prints more than the block shows
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace

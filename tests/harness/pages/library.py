@@ -1,7 +1,5 @@
 """Generate docs/reference/library.md from the library's docstrings. `--write-pages` writes it."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import textwrap

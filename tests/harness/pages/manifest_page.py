@@ -1,7 +1,5 @@
 """docs/reference/manifest.md: its examples, and the tables of it that are generated from the grammar."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -5,8 +5,6 @@ All commands share one page, because pipx prints a line for each page that it in
 packages that the commands import.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from datetime import date

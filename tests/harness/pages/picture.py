@@ -1,7 +1,5 @@
 """`draw_terminal`: a terminal session as an SVG picture that loads nothing and needs no particular font."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from html import escape
 from typing import Final

@@ -4,8 +4,6 @@ A command's section has its usage if it takes arguments, what its help begins wi
 Notes follow the mark.  The page says once that NAME is the name of a secret.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """`check_transcripts`: run a page's ``console`` blocks without a terminal. `journey` describes the notation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from ..runner import Result

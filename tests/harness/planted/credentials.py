@@ -3,8 +3,6 @@
 The forms are those of the issuers' own documentation and announcements for secret scanning, with their exact lengths.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import random

@@ -1,7 +1,5 @@
 """Lines without a credential that look as if they had one."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import random

@@ -3,8 +3,6 @@
 {u} is the user, {h} the host, {v} the password, {b} the password in base64, {a} user and password in base64.
 """
 
-from __future__ import annotations
-
 LOGINS: dict[str, str] = {
     "url, postgresql": "DATABASE_URL=postgresql://{u}:{v}@{h}:5432/shop",
     "url, mysql": 'engine = create_engine("mysql+pymysql://{u}:{v}@{h}/shop")',

@@ -6,8 +6,6 @@ dashes, {p} in Pascal case, {v} the value, {b} the value in base64.  `ALONE` has
 
 # ruff: noqa: E501 - a line for each place
 
-from __future__ import annotations
-
 import base64
 
 from .credentials import Credential

@@ -6,8 +6,6 @@ the Linux-only calls (`darwin_startup`). bubblewrap gives it a root without ``/p
 are mocks. A Python that is started with ``-S`` skips `darwin_startup`, and only has the file system.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

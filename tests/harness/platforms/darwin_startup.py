@@ -1,7 +1,5 @@
 """What each Python process of `darwin_like.DarwinLike` runs at startup. It is imported from a ``.pth`` file."""
 
-from __future__ import annotations
-
 import _ctypes
 import ctypes
 import importlib

@@ -1,7 +1,5 @@
 """A developer who types commands in a clone of this repository: on the simulated Mac, or under Wine."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

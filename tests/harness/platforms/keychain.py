@@ -5,8 +5,6 @@ adds is severity: a wrong type, a key that a call does not take, an object relea
 it end the process.  Which keychain a call concerns, and who may read a value, are as in Apple's source, Security-61901.
 """
 
-from __future__ import annotations
-
 import ctypes
 import subprocess
 from pathlib import Path

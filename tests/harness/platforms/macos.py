@@ -4,8 +4,6 @@ The kernel is that of Linux.  Missing are the calls that macOS does not have, an
 mounts is a folder on this machine's tmpfs.
 """
 
-from __future__ import annotations
-
 import _socket
 import ctypes.util  # noqa: F401 - modules of Python that look at the platform when they are imported
 import fcntl

@@ -1,7 +1,5 @@
 """`Pasteboard`: what the mock of AppKit (tests/platforms/macos/appkit.c) has on the clipboard of a home directory."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Real PowerShell from conda-forge: `PowerShell` is an interactive session, and `run_powershell` runs a script."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -4,8 +4,6 @@ Wine 8 loses one wake-up of a loop in ten thousand, of either kind that Windows 
 timer, which is the deadline of the call that it waits for.
 """
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 

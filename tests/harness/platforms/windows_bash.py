@@ -3,8 +3,6 @@
 ``PYTHONPATH=tests python -m harness.platforms.windows_bash`` installs them ahead of the tests.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,5 @@
 """`WindowsBrokerProject`: a project under Wine whose token may go to an HTTPS server on loopback."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Node.js and npm for Windows, from conda-forge, to run under Wine."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The parties of the interop tables on Windows: programs under Wine, entries and answers through pipes, as JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`WindowsCommandLine` runs `fw` under Wine; `WindowsProject` adds a project folder with its own vault."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

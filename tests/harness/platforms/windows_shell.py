@@ -1,7 +1,5 @@
 """`WindowsShell`: ``cmd.exe`` at a console under Wine, with CPython, Node.js and ``fw.exe``."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """`Wine`: a Windows of this test session's own, in which Windows programs run, with the Windows CPython in it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """Real programs that ended by themselves under a test: the test runs again then, and a warning says so."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 

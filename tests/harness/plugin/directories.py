@@ -1,7 +1,5 @@
 """Numbered temporary directories. pytest lists all earlier ones to find a number, which is quadratic over a run."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from contextlib import suppress

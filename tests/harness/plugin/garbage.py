@@ -1,7 +1,5 @@
 """Keep what earlier tests have left in memory from failing a test at random."""
 
-from __future__ import annotations
-
 import gc
 import warnings
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Each log has one until the next reboot, and an ordinary user may have 200 keys. After that, their `fw run` fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from unittest.mock import patch

@@ -4,8 +4,6 @@
 directory, which is the checkout or a temporary folder.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

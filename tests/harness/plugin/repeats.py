@@ -5,8 +5,6 @@ where a test can use either.  ``--seed N`` repeats what an earlier run drew: eve
 takes N of each test's sets of parameters.  ``--sample`` draws a few cases of each table that has the `sampled` mark.
 """
 
-from __future__ import annotations
-
 import random
 from binascii import crc32
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Skips what macOS or Windows lacks: ``@pytest.mark.linux("/proc")`` and ``@pytest.mark.posix("file modes")``."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Final

@@ -3,8 +3,6 @@
 Another home directory is not enough: Credential Manager belongs to the account, and a test may unset HOME.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -1,7 +1,5 @@
 """`Bus`: a private session bus with a home of its own, on which nothing starts by itself."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """`Daemon`: what every real Secret Service has in common: a process that owns the name, frozen and killed at will."""
 
-from __future__ import annotations
-
 import signal
 from typing import Self
 

@@ -1,7 +1,5 @@
 """`XDisplay` and `Sway`: a desktop of a test's own, without a screen: an X server, or a Wayland compositor."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """`GitServer`: a repository over smart HTTP on loopback, behind a user and a password; git's own program serves it."""
 
-from __future__ import annotations
-
 import base64
 import http.server
 import os

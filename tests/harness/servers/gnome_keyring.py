@@ -1,7 +1,5 @@
 """`GnomeKeyring`: the real daemon on a private bus, started, locked, killed and frozen as a test needs it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from ..parts import require

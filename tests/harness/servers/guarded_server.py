@@ -1,7 +1,5 @@
 """`GuardedServer`: wants a credential for every page, takes any, and keeps what came."""
 
-from __future__ import annotations
-
 import re
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """`KeePassXC`: the real program on a private bus, without a display, with one database exposed as a collection."""
 
-from __future__ import annotations
-
 import base64
 import functools
 import os

@@ -1,7 +1,5 @@
 """`ApiServer`: a real kube-apiserver with its etcd, on loopback.  RBAC, tokens and quotas work without a node."""
 
-from __future__ import annotations
-
 import json
 import os
 import ssl

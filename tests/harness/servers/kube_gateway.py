@@ -3,8 +3,6 @@
 It also injects the faults that a healthy server does not produce.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """`KWallet`: the real kwalletd5 on a private bus, without a display, its wallet opened as PAM does at a login."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
 

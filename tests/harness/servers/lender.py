@@ -1,7 +1,5 @@
 """`Lending`: an OpenBao server whose database engine makes users of a PostgreSQL server, both real."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

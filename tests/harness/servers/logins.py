@@ -1,7 +1,5 @@
 """Ask a server whether a login works."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 

@@ -1,7 +1,5 @@
 """Real servers on loopback: `Development` is one OpenBao or HashiCorp Vault in memory, `Cluster` three OpenBaos."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

@@ -1,7 +1,5 @@
 """`free_ports`: ports for servers that must be told theirs before they start."""
 
-from __future__ import annotations
-
 import atexit
 import random
 import socket

@@ -1,7 +1,5 @@
 """`Proxy`: a company's way out: it answers CONNECT, and leads every name to one server on loopback."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import threading

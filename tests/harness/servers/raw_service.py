@@ -3,8 +3,6 @@
 Nothing of the library under test is used here, and its session is ``plain``: two wrongs must not agree.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from jeepney import DBusAddress, MatchRule, message_bus

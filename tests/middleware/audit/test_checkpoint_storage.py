@@ -1,7 +1,5 @@
 """Checkpoints leave the machine: to a repository, and with the stamp of a real authority (openssl ts)."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Checkpoints have the form that transparency logs use, and show what a log's own files cannot."""
 
-from __future__ import annotations
-
 import base64
 import errno
 import os

@@ -1,7 +1,5 @@
 """What collectors of logs get: rsyslog and systemd's journal read theirs; the others' have what they demand."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time

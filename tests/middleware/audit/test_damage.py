@@ -1,7 +1,5 @@
 """Whatever is done to a log's files shows, and the answer says where."""
 
-from __future__ import annotations
-
 import random
 import shutil
 

@@ -1,7 +1,5 @@
 """The options with which `audit show`, `audit review` and `audit report` select records."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

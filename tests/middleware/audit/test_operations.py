@@ -1,7 +1,5 @@
 """What is recorded of what is done with a store, through every way to it."""
 
-from __future__ import annotations
-
 import asyncio
 from math import inf
 from typing import Any

@@ -1,7 +1,5 @@
 """`audit review` finds what is new; `audit report` counts what clauses want; `audit show --follow` goes on."""
 
-from __future__ import annotations
-
 import json
 import time
 

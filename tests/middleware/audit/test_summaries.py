@@ -1,7 +1,5 @@
 """Cached summaries give the answer of a full read of the log, and decode only new records."""
 
-from __future__ import annotations
-
 import os
 import random
 import shutil

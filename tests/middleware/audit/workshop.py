@@ -1,7 +1,5 @@
 """An audit log in this test's home, and what its tests do with it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

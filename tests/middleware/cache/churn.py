@@ -5,8 +5,6 @@ processes share), and what was stored for each entry from then on.  Every value 
 It begins when a line arrives on its stdin, and ends when that is closed.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import select

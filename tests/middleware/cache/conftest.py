@@ -1,7 +1,5 @@
 """A real keyring, its second client, and facades with a cache on it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import pytest

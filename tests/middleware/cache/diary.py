@@ -1,7 +1,5 @@
 """`Diary`: what a reader may have been told at any moment, from the notes of whoever changed the store meanwhile."""
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_left
 from collections.abc import Iterable

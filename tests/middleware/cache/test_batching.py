@@ -1,7 +1,5 @@
 """Reads that are asked for at one moment go out together; what was asked before answers nothing that is asked now."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Iterator

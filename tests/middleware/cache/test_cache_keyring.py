@@ -1,7 +1,5 @@
 """The cache on GNOME Keyring: what another program changes is seen within a signal's delay, without a round trip."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

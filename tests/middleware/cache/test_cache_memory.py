@@ -5,8 +5,6 @@ such pages it finds the one copy in the arena, which is the control that it is n
 without ever making a ``str``, which Python could not wipe.
 """
 
-from __future__ import annotations
-
 import os
 import secrets as random
 import textwrap

@@ -1,7 +1,5 @@
 """The cache on the vault: whatever another process does, nothing old is given afterwards, not once."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable, Iterator

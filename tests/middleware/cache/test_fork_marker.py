@@ -1,7 +1,5 @@
 """The fork marker is set only where the kernel is known to wipe it."""
 
-from __future__ import annotations
-
 import errno
 import mmap
 

@@ -4,8 +4,6 @@ The store is released by a ticker on that loop, so a loop that waited would wait
 loop is late is a figure, and `benchmarks/lateness.py` measures it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What is remembered of an item never gives a wrong value, nor an old one, whatever another program does meanwhile."""
 
-from __future__ import annotations
-
 import os
 import random
 import sys

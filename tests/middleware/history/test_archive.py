@@ -3,8 +3,6 @@
 That every store has versions is in the conformance suite (tests/stores/conformance).
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta

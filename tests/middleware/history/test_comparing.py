@@ -1,7 +1,5 @@
 """`diff`: which parts of two values differ, and no part of either."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.middleware.history.comparing import compare

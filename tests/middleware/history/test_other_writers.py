@@ -1,7 +1,5 @@
 """`fw secret restore` after a program that keeps no versions has written a keyring's entry."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.blocking import Secrets

@@ -1,7 +1,5 @@
 """`purge`: nothing of a value is left in anything that this program keeps, and what needs the value is not broken."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

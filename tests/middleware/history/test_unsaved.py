@@ -1,7 +1,5 @@
 """Commands that count on the keyring's history, when it cannot save the value that they replace."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Writes shell scripts that stand in for a pinentry or a plugin."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

@@ -1,7 +1,5 @@
 """A project with a protected secret, and a search of everything that the store's own key opens."""
 
-from __future__ import annotations
-
 import os
 from base64 import b64encode
 from collections.abc import Iterator, Sequence

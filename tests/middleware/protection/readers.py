@@ -1,7 +1,5 @@
 """A project with protected secrets, and a user who answers its prompts."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import closing
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """A command that an agent starts cannot bring up the prompt for protected secrets."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from factorywager.errors import LockedError

@@ -1,7 +1,5 @@
 """`fw protect`, run in this process where possible, with a cheap scrypt work factor."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """At a terminal, a command prompts once for the protected secrets that it uses, and for no others."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

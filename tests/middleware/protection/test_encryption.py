@@ -1,7 +1,5 @@
 """Reading and writing protected entries through the chain."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The stored form of a protected value is the one that docs/reference/protect.md describes."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from hashlib import sha256

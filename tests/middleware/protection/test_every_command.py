@@ -1,7 +1,5 @@
 """Without a terminal, no command waits for a passphrase, or shows a protected value or its stored form."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.cli.registry import NAMES

@@ -1,7 +1,5 @@
 """Identity files as a way to open the key. The plugin is a mock, in one test on a software TPM."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """The records of protection keys: their format, their damage, and which of several is used."""
 
-from __future__ import annotations
-
 import json
 import time
 from base64 import b64decode

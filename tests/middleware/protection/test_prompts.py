@@ -1,7 +1,5 @@
 """Prompts for protected secrets: on a real terminal, with the real pinentry, and with nobody to ask."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`rename` of a secret that was protected earlier."""
 
-from __future__ import annotations
-
 import pytest
 
 from rules.user import User

@@ -1,7 +1,5 @@
 """`fw protect` takes every entry that a project has for a variable, and names the places that it leaves readable."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

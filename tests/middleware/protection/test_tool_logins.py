@@ -1,7 +1,5 @@
 """A tool's protected credential stays protected: in undo data, through its logouts, and from npm's scripts."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

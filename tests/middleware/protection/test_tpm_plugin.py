@@ -1,7 +1,5 @@
 """The real age-plugin-tpm. Debian builds it without its simulator, so its device is a terminal that swtpm answers."""
 
-from __future__ import annotations
-
 import os
 import pty
 import subprocess

@@ -1,7 +1,5 @@
 """Prompts of several processes on one real terminal take turns."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

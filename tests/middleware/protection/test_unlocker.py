@@ -1,7 +1,5 @@
 """When a read prompts for a key, what the prompt names, and what happens if it fails."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """`fw get` and `fw protect --add-key` at a terminal, with a passphrase and with a mock age plugin."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The dotenv files that each row is tried with. ``%s`` stands for a secret that only this line has."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

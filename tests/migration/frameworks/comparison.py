@@ -1,7 +1,5 @@
 """`Comparison`: one row with one case, run in plaintext, imported, and run again under `fw run`."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

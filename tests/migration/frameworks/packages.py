@@ -3,8 +3,6 @@
 Together they take about 3.5 GB, and ``PYTHONPATH=tests python -m migration.frameworks.packages`` installs them.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """A small project for each tool, as its manual describes one. Each command prints the variables that the app gets."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Deno obeys the option that loads Node's preload, so it must start with it, whatever its permissions."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """Each supported package has a row in the table, or the support matrix says that it is assumed."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Nx at the root of a workspace with two apps."""
 
-from __future__ import annotations
-
 import json
 import sys
 

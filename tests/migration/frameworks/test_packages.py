@@ -1,7 +1,5 @@
 """A row needs only its own packages."""
 
-from __future__ import annotations
-
 import pytest
 
 from .packages import Needs, find_needs, select_requirements

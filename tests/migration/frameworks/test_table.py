@@ -1,7 +1,5 @@
 """After an import, each real tool gives its app the values that it gave in plaintext."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writes a project's files, and finds the programs in them that load a dotenv file."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

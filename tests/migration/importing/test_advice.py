@@ -1,7 +1,5 @@
 """What `import` says about the secrets that it cannot move, and that following its advice works."""
 
-from __future__ import annotations
-
 import pytest
 
 from .workshop import NEXT, OTHER, SECRET, import_files, run_env, write

@@ -1,7 +1,5 @@
 """`import` and `check` warn of an ``export $(…)`` exactly if the real shell would print the environment."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Where a project begins and ends, which service it gets, and whose files it may be made of."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

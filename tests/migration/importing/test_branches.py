@@ -1,7 +1,5 @@
 """An imported `.env` on a branch from before the import, which has no manifest."""
 
-from __future__ import annotations
-
 import json
 import os
 

@@ -1,7 +1,5 @@
 """A secret that some start would certainly lose stays, whichever start is the usual one."""
 
-from __future__ import annotations
-
 import pytest
 
 from .in_process import ImportProject

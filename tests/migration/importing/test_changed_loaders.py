@@ -1,7 +1,5 @@
 """The manifest follows the project's loaders, and a removed one takes no secret with it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A line that equals the committed example is not a secret: `import` keeps it in the file and reports it."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import closing
 

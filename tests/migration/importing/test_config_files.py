@@ -1,7 +1,5 @@
 """`import --undo --all FILE` for the files that `migrate --replace` has changed, in any format."""
 
-from __future__ import annotations
-
 import pytest
 
 from .workshop import SECRET, read, write

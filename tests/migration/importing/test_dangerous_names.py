@@ -1,7 +1,5 @@
 """Variables that control the dynamic linker, and secrets whose names only begin like those."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.model.dangerous_variables import is_dangerous

@@ -1,7 +1,5 @@
 """A default in code or configuration applies only while its variable is not set, so `run` must not set that."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """What `run`, `export`, the hook, `setup` and the Python loaders make of an imported project."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 

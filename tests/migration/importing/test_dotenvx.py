@@ -1,7 +1,5 @@
 """Switching from the real dotenvx: its ciphertext is never stored, and the advice of `fw` and the manual works."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """After an import, the dotenv file decides. A checkout that was not imported or set up, as in CI, is store-first."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 

@@ -1,7 +1,5 @@
 """Many programs have an ``--env-file``, and only some of them look at the environment."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

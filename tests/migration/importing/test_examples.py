@@ -1,7 +1,5 @@
 """Files that only describe the setup, and still affect what a program gets."""
 
-from __future__ import annotations
-
 import pytest
 
 from .workshop import SECRET, find_reference, import_files, read_manifest, run_env

@@ -1,7 +1,5 @@
 """Which of the other dotenv files count, for names such as ``.env-build`` and for Lumen."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A deployment's file, such as ``.env.prod.db``, is not imported or shared as development's."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.syntax.profile_names import UNCLEAR, suggest_profile

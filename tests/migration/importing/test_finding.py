@@ -1,7 +1,5 @@
 """The files that `import` takes if it is given none."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

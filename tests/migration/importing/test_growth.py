@@ -1,7 +1,5 @@
 """The work of importing and undoing grows in proportion to the input.  It is counted, not timed."""
 
-from __future__ import annotations
-
 import json
 import sys
 

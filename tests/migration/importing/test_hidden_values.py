@@ -1,7 +1,5 @@
 """A line in .env hides the stored value from every program, and the commands about that value warn of it."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

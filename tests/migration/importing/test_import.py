@@ -1,7 +1,5 @@
 """What `import` moves, writes and says."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """The same files end in the same state, whether they are imported together or one by one."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

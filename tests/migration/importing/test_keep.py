@@ -1,7 +1,5 @@
 """Saying that a variable is not a secret: `import --except`, `import --undo --only`, and what honors them."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 from contextlib import closing

@@ -1,7 +1,5 @@
 """`import`, `check` and `status` in a repository with many apps or folders."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from unittest.mock import Mock
 

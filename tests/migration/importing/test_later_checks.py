@@ -1,7 +1,5 @@
 """`check`, `status`, `explain` and `setup` in an imported project that has changed since."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

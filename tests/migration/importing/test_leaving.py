@@ -1,7 +1,5 @@
 """`import --undo` after a week of edits: the file gets the current values, and means the same to every reader."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

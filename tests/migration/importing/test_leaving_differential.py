@@ -1,7 +1,5 @@
 """`import --undo --all` leaves the files that the same changes make of a plaintext copy, as real loaders read them."""
 
-from __future__ import annotations
-
 import json
 import stat
 

@@ -1,7 +1,5 @@
 """Code that uses what its loader returns, and not the environment."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """A dotenv file is UTF-8, also in a locale that is not."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """The import leaves a secret that it would lose or leak, and moves it once the cause is gone or ``--only`` names it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import pytest

@@ -1,7 +1,5 @@
 """A password that stays in plaintext beside a variable is named, and a value without one is not."""
 
-from __future__ import annotations
-
 import pytest
 
 from .dotenv_readers import package

@@ -1,7 +1,5 @@
 """The start command for a file such as `.env.submit` has its profile, unless the project selects that mode itself."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A project whose only dotenv file is a profile's, such as ``.env.development.local``."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

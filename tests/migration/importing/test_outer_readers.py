@@ -1,7 +1,5 @@
 """direnv, make, scripts and `node --env-file` give the app what they gave it before the import."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

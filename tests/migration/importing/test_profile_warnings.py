@@ -1,7 +1,5 @@
 """The warnings about a profile's settings appear where the app misses them, and nowhere else."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """A file such as ``.env.production`` is a profile: it decides when it is selected, and changes nothing otherwise."""
 
-from __future__ import annotations
-
 import re
 import sys
 

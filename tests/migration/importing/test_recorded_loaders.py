@@ -1,7 +1,5 @@
 """The names that an import writes for the rows of `LOADERS`, and what the names of earlier releases still mean."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 

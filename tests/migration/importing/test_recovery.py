@@ -1,7 +1,5 @@
 """After an interrupted `import`, the same command works and loses nothing."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A variable that the manifest does not declare comes from the imported file, for every reader."""
 
-from __future__ import annotations
-
 import os
 import sys
 

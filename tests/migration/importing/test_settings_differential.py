@@ -1,7 +1,5 @@
 """A setting has the value that it had in plaintext, or a warning names it."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

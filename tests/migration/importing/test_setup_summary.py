@@ -1,7 +1,5 @@
 """What `setup` says about a ``.env`` that the user has filled in by hand."""
 
-from __future__ import annotations
-
 import pytest
 
 from .in_process import ImportProject

@@ -1,7 +1,5 @@
 """Files such as ``dev.env`` and ``eu.env``, which belong to no profile and so share their entries."""
 
-from __future__ import annotations
-
 import pytest
 
 from .in_process import ImportProject

@@ -1,7 +1,5 @@
 """`import` names the settings of direnv and mise. test_outer_readers.py follows the advice with the real direnv."""
 
-from __future__ import annotations
-
 import pytest
 
 from .in_process import ImportProject

@@ -1,7 +1,5 @@
 """`import` lists its guesses and the second ways of starting, and the command above the list gives their advice."""
 
-from __future__ import annotations
-
 import re
 import sys
 from contextlib import closing

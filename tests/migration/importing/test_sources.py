@@ -1,7 +1,5 @@
 """`import` and its undo find values where `run` does: in the team file, in other profiles, and behind protection."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """No import stores varlock's calls or a ciphertext inside a sops file, and passwords with parentheses still move."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.detection.indirect_values import describe_indirect_value

@@ -1,7 +1,5 @@
 """An import of a value that the team has replaced, after which the app follows the team."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.colleagues import DEVELOPMENT, import_project

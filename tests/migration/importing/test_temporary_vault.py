@@ -1,7 +1,5 @@
 """In a container, secrets do not silently leave a mounted project for a vault that a rebuild deletes."""
 
-from __future__ import annotations
-
 import json
 import sys
 from contextlib import closing

@@ -1,7 +1,5 @@
 """`import` makes Turborepo pass and hash the secrets, and `check` fails while an entry is missing."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """`import --undo` says that git would commit a file's secrets before it writes them."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.terminal import at_terminal

@@ -1,7 +1,5 @@
 """A secret stays in its file if a cached task of Vite+ would lose it. tests/migration/frameworks runs the tool."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

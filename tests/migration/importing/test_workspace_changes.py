@@ -1,7 +1,5 @@
 """`import` and its undo, after a workspace's apps were copied, renamed or deleted."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

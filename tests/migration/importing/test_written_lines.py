@@ -1,7 +1,5 @@
 """The lines that `fw import` writes or keeps for a loader. tests/migration/loaders runs the real ones."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

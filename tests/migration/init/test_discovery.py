@@ -1,7 +1,5 @@
 """Which files are read for a project's variables, and how the source code is compared with the manifest."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`init` declares an item of ``.env.schema`` as public only where varlock itself, which is run, has it as public."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The advice of `import` is followed with the real Compose and PHP, and the value arrives."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

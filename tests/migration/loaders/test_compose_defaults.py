@@ -1,7 +1,5 @@
 """A default in a Compose file applies after the import wherever it did before."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """Without `fw run`, Compose stops instead of using its file's default for a secret."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

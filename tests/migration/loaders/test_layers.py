@@ -1,7 +1,5 @@
 """Projects with several dotenv files: after the import, each loader still applies its own precedence."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.syntax.loaders import LOADERS

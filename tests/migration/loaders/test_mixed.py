@@ -1,7 +1,5 @@
 """Projects in which two loaders read the same ``.env``: one form of each line must serve both."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A project with only ``.env``: every loader gives its program the same values before and after the import."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.syntax.loaders import LOADERS

@@ -1,7 +1,5 @@
 """Every command reads a line as the project's real loader does, or names it."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

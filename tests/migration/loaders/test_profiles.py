@@ -1,7 +1,5 @@
 """With `--profile`, an app gets what it would get from one plaintext file with the profile's lines over the others."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

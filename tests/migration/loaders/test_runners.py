@@ -1,7 +1,5 @@
 """Task runners that filter the environment: Turborepo in strict mode, and tox."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """The root and the apps of a monorepo share a name; Node's dotenv reads the apps' files, as in a plaintext copy."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Lines that foreman skips, and that a Rails app gets from its own dotenv."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

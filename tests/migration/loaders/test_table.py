@@ -1,7 +1,5 @@
 """Each flag of each row in `LOADERS`, as the real loader shows it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

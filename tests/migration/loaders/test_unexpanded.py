@@ -1,7 +1,5 @@
 """Secrets move although a loader does not expand references: foreman beside Compose, godotenv beside a test file."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -4,8 +4,6 @@ Each step is done in both, and the real loader and test runner must give both th
 an engine, so its variables are those of `docker compose config`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Who changes the workspace. An action means the same in plaintext, and after the import as the manual has it."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Mapping

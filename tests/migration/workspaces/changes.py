@@ -1,7 +1,5 @@
 """What teams do to a workspace after its import."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """`Checkout`: one user's copy of the workspace, where `fw`, git and the package managers run without a network."""
 
-from __future__ import annotations
-
 import functools
 import os
 import re

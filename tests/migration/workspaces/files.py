@@ -1,7 +1,5 @@
 """The workspace of the table: a root with one secret, and two apps that load their own files and then the root's."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

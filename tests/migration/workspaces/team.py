@@ -1,7 +1,5 @@
 """`Team`: an imported workspace with an author, a teammate and a CI job, made once and restored for each change."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

@@ -3,8 +3,6 @@
 ``--junitxml FILE`` keeps the number of cells and every fault.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

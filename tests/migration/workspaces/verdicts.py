@@ -1,7 +1,5 @@
 """Start the apps of a checkout, and judge their values and the result of `fw check` by what they get in plaintext."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ A child leases a value that another process stored; the parent searches all of t
 never in the child's arguments, environment or program, so a copy can only come from the store's working.
 """
 
-from __future__ import annotations
-
 import os
 import secrets as random
 import textwrap

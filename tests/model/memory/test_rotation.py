@@ -1,7 +1,5 @@
 """After a rotation no copy of either value is left in the process that did it."""
 
-from __future__ import annotations
-
 import os
 import secrets as random
 

@@ -1,7 +1,5 @@
 """A user of the Darwin-like setting."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from subprocess import CompletedProcess

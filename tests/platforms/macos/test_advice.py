@@ -1,7 +1,5 @@
 """Advice and warnings that fit a Mac's shells, Finder and Apple's git."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

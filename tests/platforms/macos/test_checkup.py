@@ -1,7 +1,5 @@
 """`fw checkup` in the Darwin-like setting."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

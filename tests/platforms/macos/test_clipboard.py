@@ -1,7 +1,5 @@
 """The macOS clipboard, against a mock of AppKit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from subprocess import CompletedProcess

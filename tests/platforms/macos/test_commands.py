@@ -1,7 +1,5 @@
 """Everyday commands in the Darwin-like setting, with the mock Keychain as the store."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

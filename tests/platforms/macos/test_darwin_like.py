@@ -1,7 +1,5 @@
 """The Darwin-like setting itself: what it lacks, and that the program runs in it. The Keychain is a mock."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

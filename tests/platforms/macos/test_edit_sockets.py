@@ -1,7 +1,5 @@
 """`edit` below a Mac's long temporary directory, with a mock of VS Code that reports the paths of its sockets."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """One use of each larger feature of the support matrix, in the Darwin-like setting."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Writes reach the drive on macOS. Linux has no F_FULLFSYNC, so the call is a mock."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

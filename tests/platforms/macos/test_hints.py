@@ -1,7 +1,5 @@
 """Hints on macOS name commands that work there.  The system is Darwin-like, and the Keychain is a mock."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

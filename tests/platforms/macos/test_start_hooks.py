@@ -1,7 +1,5 @@
 """The start hooks in an iCloud folder, and without /proc."""
 
-from __future__ import annotations
-
 import shlex
 import venv
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A Python without CA certificates, like python.org's for macOS. Only OpenSSL's compiled-in paths are a mock."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A project whose app runs in a container, with the Docker CLI and Compose on Podman."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import re

@@ -1,7 +1,5 @@
 """The advice of `import` and the recipes of docs/guides/containers.md, with the Docker CLI and Compose on Podman."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

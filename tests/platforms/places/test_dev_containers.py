@@ -1,7 +1,5 @@
 """The advice of `import`, with the dev container CLI on Podman: everyone keeps their plaintext values."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import re

@@ -1,7 +1,5 @@
 """The workflow of docs/start/ci.md: checked by actionlint, and its steps run by a mock of the runner."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

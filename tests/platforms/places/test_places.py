@@ -1,7 +1,5 @@
 """In real, not mocked, container-like sandboxes, every command succeeds or fails with an error that says what to do."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """One Windows, under Wine, for all these tests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

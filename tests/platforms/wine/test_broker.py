@@ -1,7 +1,5 @@
 """`run --broker` on Windows: Windows' Python is the client, and the servers are on loopback."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterator
 from pathlib import Path

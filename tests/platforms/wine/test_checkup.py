@@ -1,7 +1,5 @@
 """`fw checkup` under Wine, and the commands that it and others print for each of Windows' shells."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """`get --copy` on Windows: the value is on the clipboard, not in its history, and gone when the time is over."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The command line on Windows: values through pipes and out of files, what it says, and where the vault lies."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

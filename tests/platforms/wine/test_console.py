@@ -1,7 +1,5 @@
 """Unicode, colours and typed input at a Windows console."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

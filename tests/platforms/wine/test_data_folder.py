@@ -3,8 +3,6 @@
 Wine has neither packages nor elevation, so both are mocks in ``sitecustomize``; cmd.exe and the vault are real.
 """
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

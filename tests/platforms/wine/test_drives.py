@@ -1,7 +1,5 @@
 """A project behind a link to a second drive, a file that is named on that drive, and paths in another case."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

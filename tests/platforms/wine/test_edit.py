@@ -1,7 +1,5 @@
 """`edit` on Windows.  Scripts stand in for editors, and save the way Notepad does."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

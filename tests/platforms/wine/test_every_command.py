@@ -1,7 +1,5 @@
 """Every command on Windows: each ends as documented there, with Windows' paths and Windows' rules about files."""
 
-from __future__ import annotations
-
 import json
 import zipfile
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """One use of `protect`, a remote store, each host of `push`, and a scan in another code page, on Windows."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

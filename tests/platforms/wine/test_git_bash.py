@@ -1,7 +1,5 @@
 """Git Bash converts values that look like paths for a Windows program, but an app gets what it got from its `.env`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

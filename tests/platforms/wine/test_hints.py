@@ -1,7 +1,5 @@
 """Hints on Windows name commands that work there."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

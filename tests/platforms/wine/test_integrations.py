@@ -1,7 +1,5 @@
 """`integrate` and `--install-timer` on Windows, installed as pip installs it, for a user with a space in the name."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """Entries shared on Windows: with a C program, with real Bun, with the registry that Wine keeps them in."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

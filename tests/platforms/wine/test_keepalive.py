@@ -1,7 +1,5 @@
 """The broker turns TCP keepalive on, even on a Windows that is too old for the options that time its probes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

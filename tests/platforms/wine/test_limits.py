@@ -1,7 +1,5 @@
 """Credential Manager's limits are checked before an import or a rename begins.  Wine itself has no size limit."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`mcp` and `integrate claude` on Windows, with the protocol's official client in Windows' Python as the agent."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Windows does not let a file be replaced while another program has it open."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

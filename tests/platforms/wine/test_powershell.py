@@ -1,7 +1,5 @@
 """What Windows Python prints for PowerShell. PowerShell itself does not run under Wine."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

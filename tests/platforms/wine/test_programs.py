@@ -1,7 +1,5 @@
 """Programs that the library starts on Windows: batch files, as npm installs them, get their arguments and their end."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`run` on Windows: the command has its values, its console and its exit status, and ends with `run`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What the command of `run` leaves running on Windows goes on, as `code .` and Gradle's daemon need."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

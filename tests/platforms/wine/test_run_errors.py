@@ -1,7 +1,5 @@
 """What only a shell can start gets a true message from `run` on Windows, and a hint that works."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Values as files on Windows: only with consent, private, readable by ordinary programs, and deleted."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

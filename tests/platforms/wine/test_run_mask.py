@@ -1,7 +1,5 @@
 """`run --mask` on Windows: output passes through pipes, and nothing leaks or hangs."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Windows compares the names of variables without case, but keeps it: so does everything that starts a program."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

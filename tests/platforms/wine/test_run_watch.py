@@ -1,7 +1,5 @@
 """`run --watch` on Windows, and what `run` and `env-file` cannot do there."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

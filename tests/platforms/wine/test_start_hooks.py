@@ -1,7 +1,5 @@
 """The start hooks for Python and Node on Windows."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -3,8 +3,6 @@
 Those of Credential Manager are steps of the workflow, which `workflow/test_jobs.py` runs.
 """
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ElementTree
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``~`` and wildcards in path arguments, which no Windows shell expands."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

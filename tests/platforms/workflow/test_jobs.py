@@ -1,7 +1,5 @@
 """The GitHub workflow's own commands, run where they can run without GitHub."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

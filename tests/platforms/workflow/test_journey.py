@@ -1,7 +1,5 @@
 """The script with which the workflow follows the README, on Linux. test_jobs.py runs it in the emulations."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

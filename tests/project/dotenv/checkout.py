@@ -12,8 +12,6 @@ A test gives the plaintext dotenv files. A mark at the end of a line says what `
 The variable is declared, and its value is stored unless it is empty. Lines without a mark stay as they are.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import zlib

@@ -1,7 +1,5 @@
 """A Compose stack with another env file or folder keeps its own values and its own project name."""
 
-from __future__ import annotations
-
 import pytest
 
 from .checkout import COMMENT, Checkout

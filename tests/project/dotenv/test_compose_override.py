@@ -1,7 +1,5 @@
 """A Compose command gives its containers the profile's values, and ``.env`` stays as it is."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

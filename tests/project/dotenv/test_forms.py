@@ -1,7 +1,5 @@
 """What replaces an imported secret's line, for each loader. tests/migration/loaders runs the real ones."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

@@ -1,7 +1,5 @@
 """`find_hiding_line` names a line only if the app really gets its value."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.checks.hiding import find_hiding_line

@@ -1,7 +1,5 @@
 """With the `node` shim, an app gets its secrets although a script overwrites ``NODE_OPTIONS``."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

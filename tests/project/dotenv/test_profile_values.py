@@ -1,7 +1,5 @@
 """A program gets the values of the selected profile, or a warning lists the ones that it may miss."""
 
-from __future__ import annotations
-
 import json
 import os
 from fnmatch import fnmatchcase

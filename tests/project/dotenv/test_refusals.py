@@ -1,7 +1,5 @@
 """`fw run` stops only a typed program that would take a wrong value, and is silent about a start that is right."""
 
-from __future__ import annotations
-
 import json
 import os
 

@@ -1,7 +1,5 @@
 """When the caller's variable or a line in a dotenv file replaces a stored value."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator, Mapping

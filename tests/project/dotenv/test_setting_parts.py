@@ -1,7 +1,5 @@
 """Which secrets are read for a setting that is built from them."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.flow.blocking import run

@@ -1,7 +1,5 @@
 """A script that loads `.env` does not silently mix development's settings with a profile's secrets."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

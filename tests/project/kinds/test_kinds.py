@@ -1,7 +1,5 @@
 """Each type accepts the values that real programs use, and no error message shows a value."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from base64 import urlsafe_b64encode

@@ -1,8 +1,6 @@
 # ruff: noqa: E501 - tables of texts
 """The manifest's syntax, how several manifests are merged, and the position of each error."""
 
-from __future__ import annotations
-
 import os
 import random
 import tomllib

@@ -1,7 +1,5 @@
 """docs/reference/manifest.md matches the manifest's grammar, and its example works as documented."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The limits of a `requests` rule, its text, and the rule that a rejection suggests."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.model.fields import InvalidValueError

@@ -1,7 +1,5 @@
 """`requests` and `[agents]` in the manifest: validation, overrides by other files, and adding a rule."""
 
-from __future__ import annotations
-
 import os
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Projects that tests make of a text, and a memory store behind them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`Repository`: projects on disk that share a store, for tests that need dotenv files, apps or nested runs."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path

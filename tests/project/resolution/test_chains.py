@@ -1,7 +1,5 @@
 """Random chains of sources that have a value, lack it, fail or are skipped, compared with an independent model."""
 
-from __future__ import annotations
-
 import random
 import warnings
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The work for `compose` grows linearly with the number of variables."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Which entry an app of a workspace gets, if both it and the root have one."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.flow.blocking import run

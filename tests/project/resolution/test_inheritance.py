@@ -1,7 +1,5 @@
 """Which variables count as the caller's own under an outer `fw run`, in a CI job, or with the shell hook."""
 
-from __future__ import annotations
-
 import os
 from types import SimpleNamespace
 

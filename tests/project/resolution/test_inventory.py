@@ -1,7 +1,5 @@
 """The places of a project's variables, in stores that cannot be listed."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import pytest

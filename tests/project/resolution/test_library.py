@@ -1,7 +1,5 @@
 """A project in the library: `resolve`, `resolve_all`, `load`, `Settings`, and a source of pydantic-settings."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """A program finds its project wherever it is started, as it finds its .env file with python-dotenv."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The order of precedence in the resolver's docstring, and the other ways to read a project's variables."""
 
-from __future__ import annotations
-
 import os
 import warnings
 

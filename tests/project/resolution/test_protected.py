@@ -1,7 +1,5 @@
 """A caller that passes ``unlock=False`` never brings up the prompt for protected secrets."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import closing

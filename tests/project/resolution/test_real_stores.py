@@ -1,7 +1,5 @@
 """A project over real stores: the vault, and the desktop's keyring; both facades, other processes' entries, locks."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """What a resolver says about variables without reading them, and the resolvers that it opens for apps and profiles."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 

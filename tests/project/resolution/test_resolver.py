@@ -1,7 +1,5 @@
 """From declarations to values: chains, what missing and failing mean, generated and composed values, the one error."""
 
-from __future__ import annotations
-
 import json
 import warnings
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """An inner `fw run` reads each value again, and reuses the outer run's only if that would prompt or fail."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """File, program and store sources, and the references in their values."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

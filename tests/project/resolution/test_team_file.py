@@ -1,7 +1,5 @@
 """A project's team file is the one in its own checkout, whatever the current directory is."""
 
-from __future__ import annotations
-
 from factorywager.blocking import resolve
 from harness.team import have_key
 

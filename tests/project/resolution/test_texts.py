@@ -1,7 +1,5 @@
 """References inside a text: where they start and end, and that each is replaced only once."""
 
-from __future__ import annotations
-
 import json
 from urllib.parse import unquote
 

@@ -1,7 +1,5 @@
 """The files of start hooks, for tests that start neither Node nor Python."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A start hook gets secrets only in a checkout that is recorded with the services that its manifests name."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

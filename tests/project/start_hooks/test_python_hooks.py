@@ -1,7 +1,5 @@
 """The records of the Python hook: which environment is chosen, and for which checkouts it may ask."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Whether the shell that started `fw` has the shell hook, which the hook for Node needs."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """The variables and files that say whether a start hook is on."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The steps of a command."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The variables that compose takes from its environment are those that docker compose itself takes from it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

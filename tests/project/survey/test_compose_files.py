@@ -1,7 +1,5 @@
 """Which files are for Compose."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

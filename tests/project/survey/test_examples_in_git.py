@@ -1,7 +1,5 @@
 """A value counts as public only if a committed example has the same name and value."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.survey.committed_examples import CommittedExamples, may_be_real, parse_example_blobs

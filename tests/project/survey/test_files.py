@@ -1,7 +1,5 @@
 """The walk, and what its later searches may skip."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What each language's reader sees of a program, and what it does not: comments, strings, writes, other names."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

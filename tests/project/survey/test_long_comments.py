@@ -1,7 +1,5 @@
 """Comments become spaces, over which no pattern may backtrack: with these, that would take many minutes."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.survey.env_reads.languages import find_reader

@@ -1,7 +1,5 @@
 """What a package.json declares."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

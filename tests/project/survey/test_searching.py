@@ -1,7 +1,5 @@
 """What `run` finds in a project's code and scripts: the files that they load, and the packages that they start."""
 
-from __future__ import annotations
-
 import json
 import os
 

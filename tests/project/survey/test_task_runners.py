@@ -1,7 +1,5 @@
 """The values of Task and just that lose to the environment. The expected ones are those of Task 3.51 and just 1.48."""
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 
 import pytest

@@ -1,7 +1,5 @@
 """After the import, `fw set` and `fw run` know the limits of the tool that a loader stands for."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import ConflictError

@@ -1,7 +1,5 @@
 """The digest goes into the global list, if any task may hash an imported file."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

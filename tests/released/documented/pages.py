@@ -1,7 +1,5 @@
 """Find the code blocks, and the commands in running text, in the pages of a release."""
 
-from __future__ import annotations
-
 import io
 import re
 import subprocess

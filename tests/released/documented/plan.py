@@ -1,7 +1,5 @@
 """What the examples assume, and which of them cannot run.  Keys are regular expressions; all values are made up."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _SERVER: Final = "needs an outside server"

@@ -5,8 +5,6 @@
 PROGRAM is the released ``factorywager``, with that release's ``python`` beside it.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

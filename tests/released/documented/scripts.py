@@ -1,7 +1,5 @@
 """Turn the pages of a release into scripts.  Each example is either in a script, or excluded with a reason."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import TypeVar

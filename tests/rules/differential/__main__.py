@@ -5,8 +5,6 @@ For example: ``PYTHONPATH=tests python -m rules.differential python 1 40``.
 To test another checkout's source, add its ``src`` to ``PYTHONPATH``.
 """
 
-from __future__ import annotations
-
 import argparse
 import collections
 import sys

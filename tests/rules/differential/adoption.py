@@ -1,7 +1,5 @@
 """A team's first month. In every checkout, `fw setup` is the only step, and no difference may be left after it."""
 
-from __future__ import annotations
-
 from . import files, occasions, teamwork
 from .apps import DEVELOPMENT, PRODUCTION
 from .oracle import Finding

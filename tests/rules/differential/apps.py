@@ -1,7 +1,5 @@
 """The apps, and every way of starting them. Each app prints the variables that it got from its real loader."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sysconfig

@@ -1,7 +1,5 @@
 """Intentions that change a value. Each does nothing if it makes no sense for this person today."""
 
-from __future__ import annotations
-
 import re
 
 from . import files, teamwork

@@ -1,7 +1,5 @@
 """`Checkout`: one person's two copies of the project. What happens in the one with `fw` is written to a script."""
 
-from __future__ import annotations
-
 import difflib
 import os
 import re

@@ -1,7 +1,5 @@
 """Dotenv files as people have them, and the edits that they make in an editor."""
 
-from __future__ import annotations
-
 import re
 
 SAMPLES = {

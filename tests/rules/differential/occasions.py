@@ -1,7 +1,5 @@
 """Intentions that change no value: importing, other ways of starting, branches, CI and leaving."""
 
-from __future__ import annotations
-
 import re
 
 from . import apps, changes, files, teamwork

@@ -3,8 +3,6 @@
 Conversely, a start that gives it those values prints nothing, except that it mentions a typed value once.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """`Project`: the people who work on one repository, and the steps that they have taken."""
 
-from __future__ import annotations
-
 import contextlib
 import random
 import re

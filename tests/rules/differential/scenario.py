@@ -1,7 +1,5 @@
 """A seeded random scenario of intentions, and its report."""
 
-from __future__ import annotations
-
 from . import apps, changes, occasions, teamwork
 from .checkout import CommandFailedError
 from .oracle import Finding

@@ -1,7 +1,5 @@
 """Intentions that involve a teammate. In plaintext, people send each other keys and paste them into their files."""
 
-from __future__ import annotations
-
 from . import files
 from .apps import DEVELOPMENT
 

@@ -1,7 +1,5 @@
 """Checks the warnings and the manifest after a value has changed."""
 
-from __future__ import annotations
-
 PROFILES = {".env": "KEY=dev # comment", ".env.production": "KEY=live # comment"}
 
 

@@ -1,7 +1,5 @@
 """Dotenv lines that refer to stored values, and a way to read them back."""
 
-from __future__ import annotations
-
 import re
 
 from factorywager.project.dotenv.syntax.header import remove_header

@@ -1,7 +1,5 @@
 """`LocalUser`: a `User` whose commands run in the test's own process, where each takes milliseconds."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

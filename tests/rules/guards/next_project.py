@@ -1,7 +1,5 @@
 """An imported Next.js project, whose real loader says what the app gets."""
 
-from __future__ import annotations
-
 from harness.colleagues import DEVELOPMENT
 from harness.loaders import MODULES, find_node
 

@@ -1,7 +1,5 @@
 """After a change, a warning names each variable for which the app does not get what the user expects."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from types import SimpleNamespace
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """If git cannot read a repository, a command that may expose a secret warns and continues. Others stay silent."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Commands in a clone that names another repository's service get neither its secrets nor its records."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

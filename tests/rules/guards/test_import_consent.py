@@ -1,7 +1,5 @@
 """`import` and `migrate` overwrite a stored value, or edit an MCP file, only as the user has answered."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """`import`, `migrate` and their undo stop where a value would be lost or changed."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

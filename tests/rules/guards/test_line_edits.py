@@ -1,7 +1,5 @@
 """An edit of a dotenv file changes the lines of its variables, and keeps every other byte."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.editing.rewriting import remove_link, rename_link, replace_lines

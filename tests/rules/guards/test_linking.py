@@ -1,7 +1,5 @@
 """Which dotenv lines `set` and `setup` point at a stored value, and which they keep."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import closing

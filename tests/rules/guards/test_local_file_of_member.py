@@ -1,7 +1,5 @@
 """A member's own ``.env.local`` gets a warning, which does not stop a program under ``-W error``."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

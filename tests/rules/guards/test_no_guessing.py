@@ -1,7 +1,5 @@
 """A command fails where it would have to guess which secret or store is meant, or whether a value exists."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.blocking import SecretsManager

@@ -1,7 +1,5 @@
 """A move or an edit keeps the original unless the result is complete and current."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from unittest.mock import Mock, patch
 

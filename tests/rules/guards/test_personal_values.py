@@ -1,7 +1,5 @@
 """A personal value stays personal, in a Next.js project whose real loader says what the app gets."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from contextlib import chdir, closing

@@ -1,7 +1,5 @@
 """A personal value stays personal after a rename, a restore on another computer, and a rotation."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

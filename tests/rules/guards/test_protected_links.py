@@ -1,7 +1,5 @@
 """`setup` points a dotenv line at a protected secret too, without asking for its passphrase."""
 
-from __future__ import annotations
-
 import json
 import re
 

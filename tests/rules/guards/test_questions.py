@@ -1,7 +1,5 @@
 """At a terminal, `set` and `delete` ask only before a loss or about a likely typo, and then once."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

@@ -1,7 +1,5 @@
 """`load`, `resolve` and the settings classes give a program what the real loader that they replace gave it."""
 
-from __future__ import annotations
-
 import os
 import sys
 import warnings

@@ -1,7 +1,5 @@
 """In a team, a bare `fw secret restore` gives the value that `fw get` gave before the change."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.colleagues import DEVELOPMENT

@@ -1,7 +1,5 @@
 """A restricted profile's committed dotenv file does not stop the rest of the team."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

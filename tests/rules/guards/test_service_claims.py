@@ -1,7 +1,5 @@
 """Which repository owns a service, and which checkouts count as that repository. With the real git."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

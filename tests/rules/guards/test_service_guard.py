@@ -1,7 +1,5 @@
 """`ServiceGuard`: which operations a manifest may perform on the services that it names."""
 
-from __future__ import annotations
-
 import os
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """What `fw setup` asks, and what it writes for each answer."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import CanceledError

@@ -1,7 +1,5 @@
 """A value that the user keeps to themselves, or that a teammate has replaced, is shared only if the user names it."""
 
-from __future__ import annotations
-
 import re
 from contextlib import chdir
 from types import SimpleNamespace

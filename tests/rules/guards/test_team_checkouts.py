@@ -1,7 +1,5 @@
 """A member's dotenv files follow the team, and `rename` and `delete` change the team's secrets."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import chdir, closing

@@ -1,7 +1,5 @@
 """A value is not passed on if its receiver must not have it, or would get a wrong one."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

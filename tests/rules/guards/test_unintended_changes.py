@@ -1,7 +1,5 @@
 """In a team, a command does not replace or share a value that the user has not chosen."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE

@@ -1,7 +1,5 @@
 """A clone needs `fw allow` for the user's personal secrets, also if `.git/logs/HEAD` does not show that it is one."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.conda import install_programs

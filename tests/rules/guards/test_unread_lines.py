@@ -1,7 +1,5 @@
 """Where `load` has replaced python-dotenv, the program gets that loader's value, or a warning says what it got."""
 
-from __future__ import annotations
-
 import io
 import os
 import warnings

@@ -5,8 +5,6 @@ For example: ``PYTHONPATH=tests python -m rules.team_scenarios vault 1 12``.
 To test another checkout's source, add its ``src`` to ``PYTHONPATH``.
 """
 
-from __future__ import annotations
-
 import argparse
 import collections
 import functools

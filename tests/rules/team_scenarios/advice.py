@@ -1,7 +1,5 @@
 """Follow the commands that `fw` quotes in its output, as a trusting user does."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

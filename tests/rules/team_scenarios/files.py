@@ -1,7 +1,5 @@
 """Read team files without `fw`, as somebody could who has a key and the reference's description of the format."""
 
-from __future__ import annotations
-
 import functools
 import json
 from base64 import b64decode

@@ -1,7 +1,5 @@
 """Steps in which git undoes something, or secrets move: pull requests, reverts, tags, renames and new laptops."""
 
-from __future__ import annotations
-
 import shutil
 
 from .files import DEVELOPMENT, PRODUCTION, Entry, select_profile

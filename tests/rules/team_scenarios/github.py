@@ -4,8 +4,6 @@ Each member has repositories of their own, since the guide says that one person 
 those, and at what the member's app gets.
 """
 
-from __future__ import annotations
-
 import contextlib
 from typing import NamedTuple
 

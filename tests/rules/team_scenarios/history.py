@@ -4,8 +4,6 @@ Each change of a team file is committed with an empty file in ``notes/``, so git
 A *view* is a set of the changes' numbers: those in a checkout, or those in all checkouts that somebody has used.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from .files import PRODUCTION

@@ -1,7 +1,5 @@
 """Steps with a host that has several destinations: a changed link, a second profile and interrupted pushes."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

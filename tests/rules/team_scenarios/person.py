@@ -1,7 +1,5 @@
 """`Person`: a user with a clone, who runs `fw` with or without a terminal, and git."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

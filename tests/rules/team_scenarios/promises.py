@@ -6,8 +6,6 @@ Whoever has not fetched a removal still writes under the old key; for that value
 listed to rotate once it is merged. The same goes for what somebody writes on an old branch with an earlier release.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import NamedTuple

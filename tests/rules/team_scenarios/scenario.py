@@ -1,7 +1,5 @@
 """A week from the team's first commit until everything is merged, rotated and deployed, and its report."""
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import functools

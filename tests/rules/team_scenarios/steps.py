@@ -1,7 +1,5 @@
 """What people do. Each step takes the week and a member, and does nothing if it makes no sense for them now."""
 
-from __future__ import annotations
-
 import shutil
 
 from ..user import parse_environment

@@ -1,7 +1,5 @@
 """`Week`: the people, the remote and the hosts. It runs and records their commands, and checks the promises."""
 
-from __future__ import annotations
-
 import collections
 import random
 import re

@@ -1,7 +1,5 @@
 """Values that are hard to quote, and the shells that read them back."""
 
-from __future__ import annotations
-
 from harness.parts import require
 from harness.writers import nushell
 

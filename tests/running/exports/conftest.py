@@ -1,7 +1,5 @@
 """A project for the tests of the shell's hook."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs a script in a real shell that has evaluated `fw hook`."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

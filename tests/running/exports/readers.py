@@ -1,7 +1,5 @@
 """The readers of .env files themselves: each returns the variables that it gets from a text."""
 
-from __future__ import annotations
-
 import atexit
 import io
 import json

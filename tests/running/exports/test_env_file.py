@@ -1,7 +1,5 @@
 """`env-file`: a dotenv reader gets the current values from the named pipe or the link, and never hangs."""
 
-from __future__ import annotations
-
 import os
 import signal
 import stat

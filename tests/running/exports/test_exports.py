@@ -1,7 +1,5 @@
 """The programs themselves read back the values that were written, whatever these hold."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

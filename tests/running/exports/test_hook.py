@@ -1,7 +1,5 @@
 """A real shell loads a project's values in its directory, and restores the previous ones outside of it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

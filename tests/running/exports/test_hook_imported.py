@@ -1,7 +1,5 @@
 """One command loads an imported project into a real shell, and without it the hook is silent."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`cd ../blog && fw run -- …` gets nothing that the shell hook has loaded for the project that the shell has left."""
 
-from __future__ import annotations
-
 import sys
 from shlex import quote
 

@@ -1,7 +1,5 @@
 """While the start hook for Node is on, real shells have its option inside this user's checkouts, and only there."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

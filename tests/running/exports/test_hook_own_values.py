@@ -1,7 +1,5 @@
 """The shell hook replaces and removes the values that it has loaded, but not those that the user has set since."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.model.settings import HOOK_STATE

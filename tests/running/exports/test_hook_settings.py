@@ -1,7 +1,5 @@
 """The hook at the real prompt of shells with strict settings, and Nushell's documented setup."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """A real shell that traces its commands does not print the values that the hook loads."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """curl, Python and PostgreSQL's own library read the exported credentials files correctly."""
 
-from __future__ import annotations
-
 import ctypes
 import netrc
 import os

@@ -1,7 +1,5 @@
 """`export --all`: every entry, as another password manager has it then; KeePassXC and `pass` are the real ones."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

@@ -1,7 +1,5 @@
 """The hook, `export`, `doctor` and the command line in real PowerShell."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """Each format is read back by the programs that it is for: they get the value, or `export` warns that they will not."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Names that shells and runners keep for themselves are left out and named; each shell is asked for all its names."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

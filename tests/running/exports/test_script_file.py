@@ -1,7 +1,5 @@
 """A shell script that `export` writes to a file may be for another machine, so it has every setting."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

@@ -1,7 +1,5 @@
 """`export --all` puts a seed in the TOTP field, and names values that the other program shows differently."""
 
-from __future__ import annotations
-
 import csv
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """`export` in a shell and in a GitHub job: the selected profile decides, and the caller's settings survive."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

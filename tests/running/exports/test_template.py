@@ -1,7 +1,5 @@
 """A template's placeholders are filled, other text is unchanged, and an error has its line and column."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

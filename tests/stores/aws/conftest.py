@@ -1,7 +1,5 @@
 """One double of AWS for the tests of a module; each uses a service of its own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

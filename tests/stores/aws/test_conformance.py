@@ -1,7 +1,5 @@
 """The AWS Secrets Manager store passes the conformance suite, against moto."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.testing import StoreConformance

@@ -1,7 +1,5 @@
 """Endpoints are those that botocore, AWS's own client, finds with the same configuration."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Profiles with `mfa_serial`, read by the real botocore.  STS, Secrets Manager and Parameter Store are a mock."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """Secrets that services of AWS manage, and lists that lack what was written a moment ago."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

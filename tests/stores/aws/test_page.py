@@ -1,7 +1,5 @@
 """The commands of docs/stores/aws.md, typed as they stand there."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

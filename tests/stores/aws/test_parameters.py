@@ -1,7 +1,5 @@
 """Entries in the Parameter Store, against moto."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Signatures are those of botocore, byte for byte."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import botocore.auth

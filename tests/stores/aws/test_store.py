@@ -1,7 +1,5 @@
 """Values of AWS's own client are read here, and the other way round; policies, deletions and odd answers."""
 
-from __future__ import annotations
-
 import json
 import socket
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The forms in which people store an access key."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A secret whose KMS key cannot be used is an error. Taken for missing, it would be replaced by another value."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Logins, refusals, names that others gave, deleted secrets, and answers that got lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

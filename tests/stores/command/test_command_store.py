@@ -1,7 +1,5 @@
 """Stores of the user's own ``stores.toml``, over real programs: age, and the tools that list and remove its files."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """One store for each test; the suite's body does not know which."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A program that forks (multiprocessing, a pre-forking server): both sides go on using the store they had."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import signal

@@ -1,7 +1,5 @@
 """The suite: each store that breaks one rule fails it there; tests/packaging/test_providers.py has one that passes."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """A login that a service rejects deletes the offline copy.  These services cannot run here, so they are mocks."""
 
-from __future__ import annotations
-
 import json
 import socket
 from collections.abc import Callable, Iterator

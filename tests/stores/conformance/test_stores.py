@@ -1,7 +1,5 @@
 """Every store of this library passes the suite that is shipped for other people's."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.testing import StoreConformance

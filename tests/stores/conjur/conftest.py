@@ -1,7 +1,5 @@
 """A double of a Conjur server, and a store that has it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Variables and entries: each is one of the other, save for names with a slash."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

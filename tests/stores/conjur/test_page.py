@@ -1,7 +1,5 @@
 """This store's commands in docs/stores/others.md, typed as they stand there, once its policy is loaded."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -3,8 +3,6 @@
 The suite that other stores pass makes and deletes entries in each of its tests, which only a policy of Conjur's can.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

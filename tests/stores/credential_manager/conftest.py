@@ -2,8 +2,6 @@
 ``tests/platforms/wine``.
 """
 
-from __future__ import annotations
-
 import itertools
 import sys
 from collections.abc import Iterator

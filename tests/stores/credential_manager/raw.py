@@ -3,8 +3,6 @@
 ``pywin32-ctypes``' declarations of advapi32, which write whatever bytes they are given at this level.
 """
 
-from __future__ import annotations
-
 import ctypes
 from ctypes import wintypes
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The store between its callers and advapi32: errors, deadlines, threads, and zeros where a value was."""
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import subprocess

@@ -1,7 +1,5 @@
 """Entries in Credential Manager are exactly Bun's, and nothing else there is taken for an entry."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import keyring

@@ -1,7 +1,5 @@
 """Private files, where another program has one open for a moment."""
 
-from __future__ import annotations
-
 import ctypes
 import threading
 from pathlib import Path

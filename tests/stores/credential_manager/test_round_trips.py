@@ -1,7 +1,5 @@
 """Whatever text is stored comes back, within the limits that Windows has."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Real python-keyring, go-keyring's form, and what this library makes of them."""
 
-from __future__ import annotations
-
 import pytest
 from keyring.backends.Windows import WinVaultKeyring
 

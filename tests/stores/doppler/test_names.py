@@ -1,7 +1,5 @@
 """Names of secrets: what Doppler allows, and each entry has one of its own."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Refusals, references, what others have made, and answers that got lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """One fake for each daemon, as new for each test."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

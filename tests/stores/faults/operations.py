@@ -1,7 +1,5 @@
 """Every verb, what it gives when all is well, and how to tell a right answer from a wrong one when it is not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

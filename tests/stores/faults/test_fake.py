@@ -1,7 +1,5 @@
 """The fake Secret Service works with third-party clients, and its faults can be triggered."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

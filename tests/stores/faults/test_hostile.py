@@ -4,8 +4,6 @@ Each ends in a right kind of answer or in an error of ours: no other exception, 
 The readers of single messages have a hundred thousand of their own (tests/system/bus/test_received.py).
 """
 
-from __future__ import annotations
-
 import random
 import time
 import warnings

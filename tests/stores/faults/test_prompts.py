@@ -1,7 +1,5 @@
 """Locks and prompts: each way a prompt may end, for each operation, on each daemon's ways; never "missing"."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

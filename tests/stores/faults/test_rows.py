@@ -1,7 +1,5 @@
 """The rows of the table of failure modes that are about sessions and about what a daemon says."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Walks the tables of ``stores/secret_service/states.py`` over the fake: every row, and none that is not in a table."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator

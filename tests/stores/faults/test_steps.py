@@ -4,8 +4,6 @@ The operation must return the right result or raise a typed error, within a seco
 must work again afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """`StoreError.stored`: what the daemon acknowledged before the connection, the daemon or the time was lost."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Google's lists, and what it calls the latest version, may be hours behind; what was written is there all the same."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

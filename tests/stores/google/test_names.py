@@ -1,7 +1,5 @@
 """Identifiers of secrets: what Google allows, and each entry has one of its own."""
 
-from __future__ import annotations
-
 import re
 
 from hypothesis import given

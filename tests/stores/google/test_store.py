@@ -1,7 +1,5 @@
 """Refusals, lists in pages, what others have made, and answers that got lost."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

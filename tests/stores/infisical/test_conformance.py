@@ -1,7 +1,5 @@
 """The Infisical store passes the conformance suite against a mock, except for values that Infisical would change."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.stores.store import Store

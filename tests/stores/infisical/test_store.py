@@ -1,7 +1,5 @@
 """Refusals, references, values that Infisical would change, and answers that got lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A real GNOME Keyring, started and unlocked, and real Bun beside it."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.bun import Bun

@@ -1,7 +1,5 @@
 """Real Bun and this library on one keyring: what either writes the other reads, lists and deletes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """The guide's nine commands, run here, leave what a Bun script reads; and what Bun stored they show."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -3,8 +3,6 @@
 `pytest -m "long or not long" tests/stores/interop/test_matrix.py --write-pages` writes what was seen into that page.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

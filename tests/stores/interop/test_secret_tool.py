@@ -1,7 +1,5 @@
 """libsecret's own tool finds our entries by Bun's attributes, and sees Bun's label."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

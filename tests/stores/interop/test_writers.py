@@ -1,7 +1,5 @@
 """What python-keyring, keytar, keyring-rs and go-keyring keep: recognised, shown as theirs, taken over when told to."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 Says READY, waits for a line, and works; so that many of them begin at the same moment.
 """
 
-from __future__ import annotations
-
 import ctypes
 import sys
 

@@ -1,7 +1,5 @@
 """The time of an answered dialog does not count. The Keychain and GNOME's dialog are mocks, and so is the clock."""
 
-from __future__ import annotations
-
 import threading
 import time
 from types import SimpleNamespace

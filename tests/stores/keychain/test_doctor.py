@@ -1,7 +1,5 @@
 """The Keychain in `doctor` and in ``auto``, and its absence on other systems. The Keychain is a mock."""
 
-from __future__ import annotations
-
 import sys
 import warnings
 from functools import partial

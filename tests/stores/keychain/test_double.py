@@ -1,7 +1,5 @@
 """The mock is strict: each of these mistakes, which Apple's libraries might tolerate, aborts the process."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

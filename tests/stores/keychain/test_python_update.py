@@ -1,7 +1,5 @@
 """A Mac's desktop after an update of Python, without a terminal. The system is Darwin-like, and the Keychain a mock."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

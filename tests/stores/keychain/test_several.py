@@ -1,7 +1,5 @@
 """Several keychains, of which CI often makes one the default: what is set is read, and what is deleted is gone."""
 
-from __future__ import annotations
-
 import warnings
 
 import pytest

@@ -1,7 +1,5 @@
 """Keychain behavior: dialogs, permissions, status codes, and cleanup after a call. The Keychain is a mock."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable

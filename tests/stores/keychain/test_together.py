@@ -4,8 +4,6 @@ What is shown is the store's part: that adding and then updating loses nothing b
 program leaves no half of a change behind.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

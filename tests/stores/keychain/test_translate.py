@@ -1,7 +1,5 @@
 """Every OSStatus that semantics and Security's header know has a name of ours, a hint, and its number in the text."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import (

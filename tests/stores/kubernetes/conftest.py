@@ -1,7 +1,5 @@
 """The tests share a real kube-apiserver, and each has a namespace of its own."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.stores.kubernetes.store import KubernetesStore

@@ -1,5 +1,3 @@
 """Names to store under, most of which Kubernetes does not allow."""
 
-from __future__ import annotations
-
 NAMES = ["shop", "com.example.shop", "Shop", "fw-shop", "a/b", "ü", "-", "a..b", ".", "..", "x" * 140]

@@ -1,7 +1,5 @@
 """Entries in a cluster's Secret objects pass the suite that every store passes; each call starts kubectl, so slowly."""
 
-from __future__ import annotations
-
 from factorywager.testing import StoreConformance
 from harness.servers.kube_apiserver import MARKS
 

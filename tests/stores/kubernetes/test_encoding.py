@@ -1,7 +1,5 @@
 """Names that Kubernetes does not allow are encoded without loss."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.stores.kubernetes.names import decode_name, encode_key, encode_object_name

@@ -1,7 +1,5 @@
 """This store's commands in docs/stores/others.md, typed as they stand there."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """If `kubectl get secret` works in the user's shell, so does the store; and only an outage allows the offline copy."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

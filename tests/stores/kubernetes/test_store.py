@@ -1,7 +1,5 @@
 """Values of kubectl are read here, and the other way round; refusals, lists in pages, and answers that got lost."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 

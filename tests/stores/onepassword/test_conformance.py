@@ -1,7 +1,5 @@
 """The 1Password Connect store passes the conformance suite, against a mock server."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.testing import StoreConformance

@@ -1,7 +1,5 @@
 """Titles of items: each entry has one of its own, and people's titles are entries, too."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """Items that people have made, two of one title, refusals, vaults, and answers that got lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

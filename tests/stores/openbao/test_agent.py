@@ -1,7 +1,5 @@
 """An agent or a proxy of OpenBao's has a token of its own: behind it, a user needs none."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path

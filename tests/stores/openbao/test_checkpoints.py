@@ -1,7 +1,5 @@
 """Checkpoints of the audit log in a real OpenBao server, also those that were replaced there."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

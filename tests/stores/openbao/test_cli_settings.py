@@ -3,8 +3,6 @@
 The gateway and the proxy in front of the server are mocks.  Host names are resolved only by that proxy.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

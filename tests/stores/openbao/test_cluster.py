@@ -1,7 +1,5 @@
 """Three servers that agree by Raft, with TLS: their leader is killed, sealed, or steps down, and no writer notices."""
 
-from __future__ import annotations
-
 import itertools
 import signal
 import threading

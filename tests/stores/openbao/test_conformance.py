@@ -1,7 +1,5 @@
 """A real server passes the suite that every store passes."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.testing import StoreConformance

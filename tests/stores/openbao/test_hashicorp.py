@@ -1,7 +1,5 @@
 """A real HashiCorp Vault server passes the conformance suite, with both versions of the KV engine."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Logins for a token: as a role, as a user, or with a token of another issuer; it is renewed, or got anew."""
 
-from __future__ import annotations
-
 import base64
 import json
 import time

@@ -1,7 +1,5 @@
 """The policy of docs/stores/openbao.md, which covers only the project's service."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Servers that answer what no server should, or not at all: each verb ends in time, and says what is known."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """Values are read from a copy while their server cannot be reached, and only then."""
 
-from __future__ import annotations
-
 import http.client
 import os
 import socket

@@ -1,7 +1,5 @@
 """A project's source that names its OpenBao server, its path there, and who logs in."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import AccessDeniedError

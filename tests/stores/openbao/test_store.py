@@ -1,7 +1,5 @@
 """Values that others write into the engine, rights that its operators withhold, and its errors."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An engine of version 1 passes the suite of every store, and has no ability that it lacks."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

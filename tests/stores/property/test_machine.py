@@ -1,7 +1,5 @@
 """A store against a dictionary: any sequence of verbs leaves both with the same entries."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Any text that UTF-8 can encode and that has no NUL comes back as it went in; every call form is the same call."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Facades on the Secret Service, with deadlines that a test can wait for."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import pytest

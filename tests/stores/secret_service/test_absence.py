@@ -1,7 +1,5 @@
 """No daemon, no bus, a daemon that dies, comes back, or stops answering."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

@@ -1,7 +1,5 @@
 """``auto`` uses the OS store if available, else the vault, with one warning. A locked keyring is no fallback."""
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable
 from pathlib import Path

@@ -3,8 +3,6 @@
 The real kwalletd5, which has the same timer, stands in for it: its own interface is looked for at a wrong path.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

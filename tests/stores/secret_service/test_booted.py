@@ -1,7 +1,5 @@
 """GNOME Keyring in an account's first login, and before a power cut. The test plays PAM, and strace shows the syncs."""
 
-from __future__ import annotations
-
 import socket
 import struct
 import sys

@@ -1,7 +1,5 @@
 """A write replaces the value that a read gave, in whichever collection, and no other. With the real daemons."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

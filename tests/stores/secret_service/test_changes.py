@@ -1,7 +1,5 @@
 """A store forgets an entry when another program changes it: nothing stale is ever read."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import AmbiguousError, InteractionNotAllowedError, TooLongError, UnreadableWarning

@@ -3,8 +3,6 @@
 And the choice is made once, however many ask at the same time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

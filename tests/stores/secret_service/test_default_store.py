@@ -1,7 +1,5 @@
 """The default store is remembered: a process without the keyring fails, and users of earlier releases lose nothing."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """In a Flatpak the session bus is a proxy, which lets a program talk only to what the user has granted."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """Objects that are dropped, abandoned or closed release their socket, thread and subscription."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

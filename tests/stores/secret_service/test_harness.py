@@ -1,7 +1,5 @@
 """The harness itself: were a daemon not really locked, or a prompt not really shown, the suites would prove nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

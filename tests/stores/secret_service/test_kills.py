@@ -8,8 +8,6 @@ is killed between the two, it has an entry with an empty value whose ``set`` was
 keeps its old value.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

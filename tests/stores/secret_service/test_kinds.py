@@ -1,7 +1,5 @@
 """A daemon is recognized by its program, or by how it describes itself."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Commands ask a large keyring for little, and report what they would after a complete listing."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections import Counter

@@ -1,7 +1,5 @@
 """The life of a program: it forks, it runs one loop after another, it ends without saying goodbye."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

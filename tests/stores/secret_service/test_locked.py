@@ -1,7 +1,5 @@
 """A locked keyring: each way it may end has its own error, and none is "not found"."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

@@ -1,7 +1,5 @@
 """Concurrent `get_or_create` on a real keyring, which has no atomic create-if-absent."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """Calls are marshalled as jeepney marshals them."""
 
-from __future__ import annotations
-
 import pytest
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.padding import PKCS7

@@ -1,7 +1,5 @@
 """A keyring without a password, as whoever logs in automatically has it.  GNOME Keyring keeps it as text."""
 
-from __future__ import annotations
-
 from itertools import product
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`KnownPaths`, given changes in orders that are hard to meet with a real daemon."""
 
-from __future__ import annotations
-
 import pytest
 from jeepney.low_level import HeaderFields, Message
 from jeepney.wrappers import DBusAddress, new_signal

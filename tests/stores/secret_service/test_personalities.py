@@ -1,7 +1,5 @@
 """The fake's personalities beside the daemons they are of: the same calls to both, and the same comes back."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """KeePassXC expands placeholders in a text, so a value that has one is stored as bytes. With the real program."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager import Secret, Secrets

@@ -1,7 +1,5 @@
 """KWallet and KeePassXC, the real programs, where they differ from GNOME Keyring."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import cast
 

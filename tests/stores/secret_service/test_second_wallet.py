@@ -1,7 +1,5 @@
 """KWallet with the default wallet open, and another one closed."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import InteractionNotAllowedError

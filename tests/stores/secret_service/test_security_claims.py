@@ -1,7 +1,5 @@
 """What SECURITY.md says of small things."""
 
-from __future__ import annotations
-
 from factorywager.stores.secret_service.session import Handshake
 from harness.command_line import CommandLine
 

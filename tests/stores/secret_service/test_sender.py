@@ -1,7 +1,5 @@
 """Another program on the same bus cannot reply in place of the Secret Service."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """A signal handler that uses the store which it interrupts, and Ctrl-C in the middle of a call."""
 
-from __future__ import annotations
-
 import itertools
 import signal
 import threading

@@ -1,7 +1,5 @@
 """`StoreError.stored` after GNOME Keyring was killed in the middle of a `set_many`: what it acknowledged."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

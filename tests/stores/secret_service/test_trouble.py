@@ -1,7 +1,5 @@
 """Every verb against every daemon in trouble: restarted, killed, stopped, locked; all end in time, and all recover."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterator

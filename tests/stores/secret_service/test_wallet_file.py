@@ -1,7 +1,5 @@
 """KWallet writes its file seconds after a change, unless it is told to: by then, the value may be nowhere else."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Every verb as a call, for failures that must look the same from all of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, TypeAlias
 

@@ -1,7 +1,5 @@
 """A team's file in a folder of the test's own, and members who each have a store of their own for their keys."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Damages a line of a team's file, and repairs the file."""
 
-from __future__ import annotations
-
 from factorywager.flow import blocking
 
 from .conftest import Member

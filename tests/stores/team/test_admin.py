@@ -1,7 +1,5 @@
 """Adding and removing members changes all the files that it must, or none."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
 

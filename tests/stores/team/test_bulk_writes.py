@@ -1,7 +1,5 @@
 """A command that changes many secrets reads and replaces the team file as often as one that changes two."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The order of a secret's versions comes from what each has replaced, whatever the members' clocks show."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from unittest.mock import patch

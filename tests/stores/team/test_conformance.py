@@ -1,7 +1,5 @@
 """The team file store passes the conformance suite."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

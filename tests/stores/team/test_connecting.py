@@ -1,7 +1,5 @@
 """`team init` connects the team's file to the project, and `check` and `setup` name it before they ask for a value."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

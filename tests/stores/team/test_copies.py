@@ -1,7 +1,5 @@
 """A secret in both a member's own store and the team file: a change reaches both, or names the one that it missed."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """A damaged line of a team file affects only its own entry, and is restored from git."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 

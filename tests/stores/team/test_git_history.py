@@ -1,7 +1,5 @@
 """What a member knows of additions and values that are on other branches, or only in git's history."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

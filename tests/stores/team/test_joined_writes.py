@@ -1,7 +1,5 @@
 """The syncs of many services replace the team file once, and each still has its own outcome."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Team files take the same keys as backups do, made by the real `age-keygen` and `ssh-keygen`."""
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

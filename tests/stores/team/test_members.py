@@ -1,7 +1,5 @@
 """Access to a team's file: for members, and not for former members or those who may only push."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A merge keeps the replaced lines of a team file. Damage to a newer line must not bring their values back."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

@@ -1,8 +1,6 @@
 """The merge of two branches by git: every entry can be read that only one of them has changed, and no change is
 lost."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

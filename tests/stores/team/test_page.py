@@ -1,7 +1,5 @@
 """Alice types the team examples of the manual at a terminal, while Bob changes secrets in his own clone."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

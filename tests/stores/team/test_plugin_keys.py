@@ -1,7 +1,5 @@
 """Age plugin keys in team files and backups. The plugin is a mock; the real `age` opens the same files."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

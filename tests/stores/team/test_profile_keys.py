@@ -1,7 +1,5 @@
 """A profile key reads its restricted profiles, and nothing else, from its addition to its removal."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

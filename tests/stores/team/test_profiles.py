@@ -1,7 +1,5 @@
 """A restricted profile has a file of its own, which only its members read and write."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Records on a member's machine about a team's entries: for each team its own, whatever git does to the file."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

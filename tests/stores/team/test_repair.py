@@ -1,7 +1,5 @@
 """`fw team repair` restores what the last commit has, keeps what is newer, and reports what is lost."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """A team file is read again exactly when it may have changed."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

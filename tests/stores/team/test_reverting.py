@@ -1,7 +1,5 @@
 """`git revert` and `git cherry-pick` change exactly the secrets that the commit has changed."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.blocking import Secrets

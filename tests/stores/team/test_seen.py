@@ -1,7 +1,5 @@
 """A checkout that is older than one the user has opened reads, but does not turn the team back."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable

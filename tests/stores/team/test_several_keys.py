@@ -1,7 +1,5 @@
 """A member with several keys keeps all of them, whichever release the other members run."""
 
-from __future__ import annotations
-
 import json
 
 import pyrage

@@ -1,7 +1,5 @@
 """The team that was seen in a file is found under every spelling of its path, as any release recorded it."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path

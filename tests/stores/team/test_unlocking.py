@@ -1,7 +1,5 @@
 """A member's key file opens the team file, and a hardware key is used only when it must be."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path

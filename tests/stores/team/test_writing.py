@@ -1,7 +1,5 @@
 """What a write does to a team's files and to the user's record, in a program that keeps running."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path

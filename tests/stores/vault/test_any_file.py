@@ -3,8 +3,6 @@
 The advice is taken literally: the commands in its hints are run until the doctor has none left.
 """
 
-from __future__ import annotations
-
 import random
 import re
 import shlex

@@ -3,8 +3,6 @@
 One wrong byte costs nothing: the header and the key exist twice, and a page has enough in it to be put right.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import random

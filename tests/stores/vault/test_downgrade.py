@@ -3,8 +3,6 @@
 The attacker can write to the directory, and knows the identity in the header, which is in the clear.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

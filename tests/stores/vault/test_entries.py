@@ -1,7 +1,5 @@
 """`VaultEntries`: inherited versions, damaged rows, derived keys, dates and limits."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime

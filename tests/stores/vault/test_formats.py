@@ -1,7 +1,5 @@
 """The header and the sealed rows: every byte counts."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The journal that a crash leaves for the next process to roll back, and why it is not a write-ahead log."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import random

@@ -1,7 +1,5 @@
 """Killed at any moment: what was acknowledged is there, what is read was written whole, one key is in force."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """Databases that programs which synchronize folders put beside the vault: what is only there is not lost."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Nothing of a value or a name is in any file, ever; nor of a value in the engine's memory."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

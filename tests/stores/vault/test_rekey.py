@@ -3,8 +3,6 @@
 The attacker here is not the store: he has the files of before, their key, SQLite's engine and the formats.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -1,7 +1,5 @@
 """`vault repair`: what can be read of a damaged vault is saved, what is lost is named and can be set again."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

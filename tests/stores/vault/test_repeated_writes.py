@@ -1,7 +1,5 @@
 """Writing the same value again gets a version number, and pushes no other value out of the vault's history."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from itertools import groupby

@@ -1,7 +1,5 @@
 """A full disk, a full quota, a limit on file sizes: a clear error, and what was stored stays."""
 
-from __future__ import annotations
-
 import os
 import resource
 import sys

@@ -1,7 +1,5 @@
 """The vault beyond the conformance suite: versions, many at once, expiry, watching, examination."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta, timezone
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Many at once: processes, threads, tasks, and a child that was forked."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """Every error of the engine and of the file system has a name of ours."""
 
-from __future__ import annotations
-
 import errno
 
 import apsw

@@ -3,8 +3,6 @@
 A change that is made to both the writer and the reader passes every round trip, and locks users out of their vaults.
 """
 
-from __future__ import annotations
-
 import hmac
 from hashlib import sha256
 

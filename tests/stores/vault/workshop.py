@@ -1,7 +1,5 @@
 """Shared parts of the vault's tests: a driver for stores, and processes that die at a chosen moment."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

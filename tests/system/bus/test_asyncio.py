@@ -1,7 +1,5 @@
 """How many calls one connection has unanswered, whatever many tasks ask for, and how they learn of its end."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 

@@ -1,7 +1,5 @@
 """A connection that is closed while a thread begins to wait on it, or by a child that has none of these threads."""
 
-from __future__ import annotations
-
 import os
 import select
 import socket

@@ -1,7 +1,5 @@
 """The garbage collector fully releases an unclosed connection, without affecting the next connection."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

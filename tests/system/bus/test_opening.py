@@ -1,7 +1,5 @@
 """Connecting to a session bus that does not answer."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """What comes in from the bus may be anything: it is read as jeepney reads it, or it is a `PlatformError`."""
 
-from __future__ import annotations
-
 import random
 import struct
 from collections.abc import Iterator

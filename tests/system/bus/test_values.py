@@ -1,7 +1,5 @@
 """D-Bus values are written and read as in jeepney, and malformed ones cost neither time nor memory."""
 
-from __future__ import annotations
-
 import random
 import struct
 import tracemalloc

@@ -1,7 +1,5 @@
 """The plaintext that a killed `export` or `inject` leaves behind is deleted by the next one."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

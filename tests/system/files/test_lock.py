@@ -1,7 +1,5 @@
 """The lock on a file: one process at a time, released by the system when its owner dies."""
 
-from __future__ import annotations
-
 import os
 import signal
 from pathlib import Path

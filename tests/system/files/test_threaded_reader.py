@@ -1,7 +1,5 @@
 """The reader for Windows loses no data when a read times out."""
 
-from __future__ import annotations
-
 import os
 from functools import partial
 

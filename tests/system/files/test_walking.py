@@ -1,7 +1,5 @@
 """`walk_directory` is `os.walk` at any depth."""
 
-from __future__ import annotations
-
 import os
 import sys
 

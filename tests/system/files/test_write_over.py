@@ -1,7 +1,5 @@
 """A file is written under a bare name as under any other, and has none before it is complete."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from pathlib import Path

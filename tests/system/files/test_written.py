@@ -1,7 +1,5 @@
 """Files and pipes as Windows writes them: its line end and its byte-order mark are no part of a secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.system.files.descriptor import find_value_span

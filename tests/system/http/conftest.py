@@ -1,7 +1,5 @@
 """An HTTP client, a scripted server, and both drivers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from typing import Any

@@ -1,7 +1,5 @@
 """The HTTP client reads the responses that h11 reads, and rejects those that h11 rejects."""
 
-from __future__ import annotations
-
 import io
 import random
 

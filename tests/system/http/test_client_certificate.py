@@ -1,7 +1,5 @@
 """A client certificate that is given as text, as in a kubeconfig."""
 
-from __future__ import annotations
-
 import os
 import ssl
 import sys

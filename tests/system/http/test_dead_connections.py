@@ -1,7 +1,5 @@
 """After a sleep, all pooled connections are dead, although they look open."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor

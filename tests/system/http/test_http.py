@@ -1,7 +1,5 @@
 """`HttpRequest` against servers on loopback that do what servers should not; on a thread and in asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import http.client
 import socket

@@ -1,7 +1,5 @@
 """Replies as `http.client` reads them, however they are written and cut."""
 
-from __future__ import annotations
-
 import http.client
 import io
 

@@ -1,7 +1,5 @@
 """Servers that are reached through a proxy, and the certificate authorities of a company."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Iterator

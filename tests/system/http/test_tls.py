@@ -1,7 +1,5 @@
 """`HttpRequest` over TLS and through a proxy, with a test CA."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Programs that misbehave: each ends on every path, in time, with what it has started, and leaves no descriptor."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

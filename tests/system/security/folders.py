@@ -3,8 +3,6 @@
 A trap that could make a program run runs `touch CANARY`.
 """
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -1,7 +1,5 @@
 """Whatever a folder holds: every command ends in time, in bounds, runs nothing of it, and the stored value is found."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -3,8 +3,6 @@
 Only root can be two users: the owner is root himself, and the other one a forked child without rights.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import stat

@@ -1,7 +1,5 @@
 """The keys that people press at a hidden prompt: a value is what they meant, or is rejected."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """A hidden question and signals, as readpassphrase(3): the terminal is given back, and silent again after ``fg``."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

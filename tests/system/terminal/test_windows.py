@@ -1,7 +1,5 @@
 """The prompt at a mock Windows console, which has its own clock. Wine's console never reports waiting keys."""
 
-from __future__ import annotations
-
 import json
 import sys
 from contextlib import nullcontext

@@ -3,8 +3,6 @@
 A file is written atomically, and is read back and verified before it gets its final name.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager

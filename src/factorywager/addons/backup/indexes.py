@@ -7,8 +7,6 @@ dates are compared for equality.
 An index is three files: the hashes, those of them that the store has lost, and the details, which 1.x did not write.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -1,7 +1,5 @@
 """Encodes and decodes the plaintext of a backup: one line of JSON per value. No I/O."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator

@@ -3,8 +3,6 @@
 Backups made by other computers are left alone.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

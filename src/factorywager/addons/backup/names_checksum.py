@@ -3,8 +3,6 @@
 It is as public as the backup, so it covers all names at once: unlike with an index, nobody can test a guess at one.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from hashlib import blake2b

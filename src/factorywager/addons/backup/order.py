@@ -4,8 +4,6 @@ Their names show it, because those survive any copying: a new name sorts after t
 Version 1.x took the clock's date, so a name in the future may belong to any of its backups.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Keep protected secrets protected when a backup is restored."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress

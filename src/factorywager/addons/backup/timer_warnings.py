@@ -1,7 +1,5 @@
 """Warnings about scheduled backups that do not happen.  Nobody sees the errors of a timer itself."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from contextlib import suppress

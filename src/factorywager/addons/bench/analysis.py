@@ -1,7 +1,5 @@
 """Explains benchmark results, and compares them with the targets in the specification."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from factorywager.model.ref import describe_store

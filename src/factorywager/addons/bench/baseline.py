@@ -3,8 +3,6 @@
 It opens its own connection, because the library's connections do not expose their socket.
 """
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Sequence

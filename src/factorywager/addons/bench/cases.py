@@ -1,7 +1,5 @@
 """Collects benchmark cases, and measures a store with those that apply to it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Draws measurements as a bar chart with a logarithmic scale, in SVG or as text."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from html import escape

@@ -1,7 +1,5 @@
 """`Launcher`: measures whole processes from start to exit, and their peak memory."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path

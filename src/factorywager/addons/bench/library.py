@@ -1,7 +1,5 @@
 """Benchmark cases for this library, on a `Secrets` or `AsyncSecrets` that the caller provides."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Sequence

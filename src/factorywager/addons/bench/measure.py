@@ -4,8 +4,6 @@ All cases are measured in one run and take turns, so that other load on the mach
 Medians are quoted, because a single slow sample describes the machine and not the case.
 """
 
-from __future__ import annotations
-
 import random
 import statistics
 import time

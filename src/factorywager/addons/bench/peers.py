@@ -1,7 +1,5 @@
 """Peers of this library: the environment, a ``.env`` file, and other programs that read the OS store."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import shutil

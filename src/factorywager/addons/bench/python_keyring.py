@@ -3,8 +3,6 @@
 Run as ``python -m factorywager.addons.bench.python_keyring SERVICE SIZE``; it deletes its entries when it exits.
 """
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 from itertools import cycle

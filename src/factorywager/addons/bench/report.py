@@ -1,7 +1,5 @@
 """Formats benchmark results as a JSON document and as a table."""
 
-from __future__ import annotations
-
 import os
 import platform
 import time

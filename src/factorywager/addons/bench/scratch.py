@@ -1,7 +1,5 @@
 """A temporary service in a store, filled with test values."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -5,8 +5,6 @@ that many samples and answers with one line of JSON.  It takes the samples itsel
 `bun_worker.mjs` follows the same protocol.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Mapping, Sequence

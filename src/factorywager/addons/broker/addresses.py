@@ -1,7 +1,5 @@
 """Tell the addresses of public servers from those of this machine and its local networks."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import socket

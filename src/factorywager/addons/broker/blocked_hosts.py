@@ -3,8 +3,6 @@
 A host name is text that the command chose, so it is limited in length and number, and secrets are removed from it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

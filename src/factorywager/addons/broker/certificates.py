@@ -7,8 +7,6 @@ The extensions are those that strict clients ask for: Python 3.13 (``VERIFY_X509
 a certificate that is valid for more than 825 days (support.apple.com/en-us/103769).
 """
 
-from __future__ import annotations
-
 import datetime
 import os
 import secrets

@@ -4,8 +4,6 @@ Standard input has the request as a JSON document.  Standard output gets a line 
 with the error, and below it the answer's text as it arrives.  The caller enforces the time limit.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

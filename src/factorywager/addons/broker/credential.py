@@ -1,7 +1,5 @@
 """A secret that the broker inserts into requests, and the protocol for its source."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 

@@ -1,7 +1,5 @@
 """`HostPolicy`: which servers a command may reach without a rule, and what it is told about the others."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final

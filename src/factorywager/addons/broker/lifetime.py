@@ -4,8 +4,6 @@ They inherit one end of a pipe, which closes when the last of them ends. Node, P
 descriptors, though, so the broker then looks for the processes themselves.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from typing import Final

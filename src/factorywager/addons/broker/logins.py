@@ -3,8 +3,6 @@
 Each may be sent to the server that the tool asked about, without a rule.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

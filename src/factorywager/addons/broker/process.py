@@ -7,8 +7,6 @@ ended, however they end (`lifetime.py`).
 Each line on the socket is a JSON document; `run` sends one, and gets one back.  `process_main.py` is the other end.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import socket

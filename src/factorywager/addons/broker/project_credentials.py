@@ -1,7 +1,5 @@
 """The credentials and host policy of a project, for the broker of one run."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

@@ -1,7 +1,5 @@
 """`ProjectReader`: reads a project's rules and values again while its program runs, and records their use."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

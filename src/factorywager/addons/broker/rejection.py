@@ -4,8 +4,6 @@ Each client shows another part of an answer: requests, httpx, aiohttp and urllib
 SDKs ``message`` of a JSON document; curl, Node and git a plain text.  So each part has the whole sentence.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -5,8 +5,6 @@ CONNECT request for `broker_status.STATUS_TARGET`, which needs the session's pas
 value.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

@@ -4,8 +4,6 @@
 and do not tell that a peer has gone before somebody reads.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

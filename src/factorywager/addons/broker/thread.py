@@ -1,7 +1,5 @@
 """`BrokerThread`: the broker as a thread of `run`, on Windows, where `run` waits for its command anyway."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import sys

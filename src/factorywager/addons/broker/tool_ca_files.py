@@ -3,8 +3,6 @@
 A project's settings are not read: a clone must not be able to add a CA that the broker trusts.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

@@ -4,8 +4,6 @@ A file in the state directory gets one line per event; when it grows long, equal
 values. Nothing depends on it, so a record that cannot be written is dropped: a program is waiting for its response.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -3,8 +3,6 @@
 There is one record a minute for each entry and server.  A broker that is killed loses at most that minute's counts.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections import Counter

@@ -1,7 +1,5 @@
 """`read_roots`: the root CAs that Windows trusts for servers, for clients that read them from a file."""
 
-from __future__ import annotations
-
 import re
 import ssl
 import sys

@@ -1,7 +1,5 @@
 """Choose the secrets without a rule that get an inert placeholder, so that the app and its tests can start."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """`AmqpSession`: log in to a message broker, and nothing else of AMQP 0-9-1 (specification, 2.2.4 and 4.2)."""
 
-from __future__ import annotations
-
 import struct
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """The protocol of MariaDB and MySQL, as far as a login and a simple query need it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from struct import pack, unpack_from
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 MariaDB's are those of Connector/C (``plugins/auth``), MySQL's those of ``sql/auth/sha2_password.cc``.
 """
 
-from __future__ import annotations
-
 import os
 from base64 import b64decode, b64encode
 from collections.abc import Callable

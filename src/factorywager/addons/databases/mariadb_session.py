@@ -1,7 +1,5 @@
 """`MariaDbSession`: a connection to a MariaDB or MySQL server, for logging in and running simple queries."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

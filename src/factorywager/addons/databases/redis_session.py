@@ -1,7 +1,5 @@
 """`RedisSession`: a connection to a Redis server, for logging in and running commands (RESP2)."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final, TypeAlias
 

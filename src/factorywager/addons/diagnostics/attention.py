@@ -1,7 +1,5 @@
 """Finds entries that need attention: due, leaked, out of sync with the team, blocked, unused, or without a policy."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import StrEnum

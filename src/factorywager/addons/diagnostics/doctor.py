@@ -1,7 +1,5 @@
 """The checks of `fw doctor`: the system, each store, the default store, and a read/write test."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import sys

@@ -1,7 +1,5 @@
 """Checks stored files other than vaults: the audit log, team file, manifest, stores.toml and project records."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar

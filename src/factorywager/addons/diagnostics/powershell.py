@@ -1,7 +1,5 @@
 """`doctor`'s check that `fw` starts this program in PowerShell."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 

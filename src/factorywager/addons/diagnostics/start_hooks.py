@@ -1,7 +1,5 @@
 """The checks of `fw doctor` for the start hooks. Unlike `fw check`, it starts Node and the project's Python."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.addons.integrations.start_hooks import node, python

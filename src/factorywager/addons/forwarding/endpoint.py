@@ -1,7 +1,5 @@
 """`SocketEndpoint`: the local socket, and the command during which it is served."""
 
-from __future__ import annotations
-
 import errno
 import os
 import signal

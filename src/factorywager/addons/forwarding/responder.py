@@ -1,7 +1,5 @@
 """`Responder`: answers one request from a `ForwardedSecrets`, and records the read in the audit log."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Serve requests on a listening socket, on one thread. No client can make another one wait."""
 
-from __future__ import annotations
-
 import selectors
 import socket
 from collections.abc import Callable

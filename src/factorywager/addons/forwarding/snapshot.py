@@ -1,7 +1,5 @@
 """The secrets and names that the other side of a forwarded connection may read."""
 
-from __future__ import annotations
-
 from factorywager.model import Ref, Secret
 from factorywager.stores.forwarded.protocol import VARIABLES_PREFIX
 

@@ -1,7 +1,5 @@
 """`SshArguments`: the user's arguments for ssh, and the command line that adds the forwarding to them."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Protocols that describe the modules in `helpers` (`Tool`) and in `setup` (`Integrable`), for type checking."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 

@@ -1,7 +1,5 @@
 """Set up a credential helper for `fw secret migrate`, in place of references that a tool could not resolve."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 The broker puts the real value into requests to the server that the tool asked about, so no rule is needed.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.errors import AccessDeniedError

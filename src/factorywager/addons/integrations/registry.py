@@ -1,7 +1,5 @@
 """The supported tools and their modules: one in `helpers` to answer a tool, and one in `setup` to configure it."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, cast
 

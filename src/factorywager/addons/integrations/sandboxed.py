@@ -4,8 +4,6 @@ A tool gets the placeholder of the project's secret that has a rule for its serv
 reach, so the sandbox can do no more through a credential helper than through its environment.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from urllib.parse import urlsplit

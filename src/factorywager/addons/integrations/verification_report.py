@@ -1,7 +1,5 @@
 """Tell the user whether a tool really got its credentials from the store, or ask if that could not be checked."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.session import Session

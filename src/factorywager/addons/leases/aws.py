@@ -1,7 +1,5 @@
 """Leases from AWS: a session of a role (STS AssumeRole), or one of the user's own access key (GetSessionToken)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Leases from Azure: access tokens for one resource, with the rights of the user's own login."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -16,8 +16,6 @@ NAME is unique to each lease, and is recorded before the program starts.  A prog
 it can find them again, even if it was killed before it could print anything.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from json import dumps, loads

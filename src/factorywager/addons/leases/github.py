@@ -5,8 +5,6 @@ The app signs in with its private key, finds its installation on the account, an
 never before it is obtained.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from base64 import b64decode, urlsafe_b64encode

@@ -3,8 +3,6 @@
 The service is "IAM Service Account Credentials" (``projects.serviceAccounts.generateAccessToken``).
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping

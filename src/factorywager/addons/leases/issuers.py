@@ -1,7 +1,5 @@
 """Create the issuer for each kind of lease."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from factorywager.project.sources.lease_record import AuthLookup, LeaseRecord

@@ -6,8 +6,6 @@ recorded before it is created, and deleting that revokes the token.  A user who 
 that nobody can revoke.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The record of a lease, the protocol for its issuer, and the base class for issuers that cannot revoke."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from typing import Final, NamedTuple, Protocol

@@ -4,8 +4,6 @@ A run locks a file for as long as it has leases, and the system releases that lo
 whose file is not locked is orphaned.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Manages the leases of one run: obtains each once, renews it while needed, and revokes it at the end."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final

@@ -5,8 +5,6 @@ is recorded before it is used: revoking it revokes everything, whatever was kill
 renewed expires by itself, even if this machine never comes back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from json import dumps

@@ -1,7 +1,5 @@
 """Renew a command's leases while it runs, and revoke them afterwards."""
 
-from __future__ import annotations
-
 import os
 import threading
 from typing import TYPE_CHECKING, Final

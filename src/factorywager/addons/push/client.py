@@ -1,7 +1,5 @@
 """`HostClient`: runs a host's CLI, with values on standard input only, and masks them in its errors."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

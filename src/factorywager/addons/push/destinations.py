@@ -1,7 +1,5 @@
 """Name a target, and stop a push whose destination is not the recorded one, or has another profile's secret."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ConflictError

@@ -1,7 +1,5 @@
 """Say why a variable has no value that a host could get, and what to do about it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import format_path

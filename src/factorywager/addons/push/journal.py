@@ -1,7 +1,5 @@
 """`PushJournal`: keep the records true while a push writes, also if it fails or is killed."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.records.pushes import UNKNOWN, PushedSecret

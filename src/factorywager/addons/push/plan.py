@@ -1,7 +1,5 @@
 """Decide what a push does with each secret, from its local value, the host's list and the last push. No I/O."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from factorywager.project.deployment.pushed_copies import is_removed

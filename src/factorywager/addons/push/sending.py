@@ -1,7 +1,5 @@
 """Show each target's plan, ask, and push: for `fw push`, and for `fw rotate --exposed`."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Find out whether the target and the store accept a new value."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 

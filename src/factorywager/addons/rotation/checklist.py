@@ -4,8 +4,6 @@ Starting a checklist records every value as leaked. Progress is then read from t
 `fw rotate` and `fw secret revoke` count too, and a killed command loses none of it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final, Literal

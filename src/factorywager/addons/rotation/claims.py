@@ -5,8 +5,6 @@ that only one machine can create. The claim stays until the rotation has ended, 
 others would notice: a machine whose claim was taken over, because it seemed to be gone, stops. Claims never expire.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any, Final
 

@@ -1,7 +1,5 @@
 """Find the other entries that contain a password which is being rotated."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 

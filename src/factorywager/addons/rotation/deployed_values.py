@@ -1,7 +1,5 @@
 """Find the variables of a push target that may still have an entry's old value. No host is contacted."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.errors import NotFoundError

@@ -1,7 +1,5 @@
 """`Driver`: the interface of a target, a system whose credentials can be rotated."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 

@@ -3,8 +3,6 @@
 Everything else in the entry is kept. An entry with several secrets is rejected until the user specifies one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from typing import Final

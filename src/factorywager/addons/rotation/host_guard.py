@@ -1,7 +1,5 @@
 """`HostGuard`: before a value stops working, ask the records of `fw push` whether a host may still use it."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing, suppress
 from itertools import accumulate

@@ -3,8 +3,6 @@
 Public halves are written as in ``authorized_keys``, and as JSON Web Keys (RFC 7517, RFC 7518, RFC 8037).
 """
 
-from __future__ import annotations
-
 import json
 from base64 import urlsafe_b64encode
 from collections.abc import Mapping

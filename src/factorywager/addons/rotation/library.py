@@ -1,7 +1,5 @@
 """`ServiceRotations`: the work behind the library's `Rotation`, which documents each method."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """`Mirror`: a second store with copies of the rotated entries, such as the team file beside the user's own store."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:

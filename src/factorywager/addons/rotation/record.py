@@ -1,7 +1,5 @@
 """The journal record of a rotation. It holds no values: they are stored beside it, encrypted like the journal."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Mapping
 from contextlib import closing, suppress
 from enum import StrEnum

@@ -11,8 +11,6 @@ issuer documents it:
 - Google: "Revoking a token" (developers.google.com/identity/protocols/oauth2/web-server), which follows RFC 7009
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Collection, Mapping

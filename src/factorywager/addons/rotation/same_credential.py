@@ -1,7 +1,5 @@
 """Decide whether two apps' values are one credential, so that a rotation has to change both. No I/O."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 

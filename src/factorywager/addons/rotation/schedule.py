@@ -1,7 +1,5 @@
 """The rotations that a manifest requires: how each secret is rotated, when it is due, and which need attention."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Final, NamedTuple

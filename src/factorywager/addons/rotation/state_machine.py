@@ -1,7 +1,5 @@
 """The state machine of one rotation: run it to the end from any state, or roll it back."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ They are on another branch, in the user's own store, in a dotenv file, or on a h
 them, so it and `fw status` list each with the command that does.
 """
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from functools import partial
 from itertools import zip_longest

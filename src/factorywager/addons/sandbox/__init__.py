@@ -7,8 +7,6 @@ Start at `project` for what the command can write, `view` for the programs that 
 started. The design is in docs/adr/0035-sandbox.md.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

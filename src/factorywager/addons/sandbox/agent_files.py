@@ -1,7 +1,5 @@
 """The settings and login of the coding agent that a sandbox runs."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

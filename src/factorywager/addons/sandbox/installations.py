@@ -4,8 +4,6 @@ A toolchain's directory often holds credentials next to its programs (``~/.cargo
 ``etc/npmrc``, conda's ``.condarc``), so the tables list what to share and never what to omit.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator

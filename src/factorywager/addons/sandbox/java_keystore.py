@@ -1,7 +1,5 @@
 """Java's ``cacerts``: Java reads neither the system's CA bundle nor any CA variable."""
 
-from __future__ import annotations
-
 import os
 import re
 import struct

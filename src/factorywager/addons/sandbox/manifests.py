@@ -4,8 +4,6 @@ Rules need `fw allow` anyway. But a manifest without rules does not, and one tha
 the real value to the next command. So a manifest that was changed in a sandbox always needs `fw allow`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, Final

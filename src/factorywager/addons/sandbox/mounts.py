@@ -1,7 +1,5 @@
 """`Mounts`: the files and directories that a sandboxed command sees, besides the system's."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The sandbox's files for name resolution and CAs, and the summary of what its network blocked."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Makes symbolic links mount points, so that a sandboxed command can follow them but not replace them."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

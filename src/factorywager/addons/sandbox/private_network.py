@@ -5,8 +5,6 @@ in it, and hands them out: whoever has a listener accepts inside, and connects o
 a user namespace, and no program that passes bytes on.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

@@ -1,7 +1,5 @@
 """Restrictions that a Linux process puts on itself and its descendants before it runs untrusted code."""
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

@@ -7,8 +7,6 @@ An earlier sandboxed command may have written any link or script in a project.  
 Python installation, which a virtual environment needs, and nothing else.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

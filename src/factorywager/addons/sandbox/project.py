@@ -1,7 +1,5 @@
 """`Workspace`: what a sandboxed command can write, and what happens to it when the command ends."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ Comments are removed too, since they often hold an old token.  A reference such 
 variable holds a placeholder in the sandbox.  A proxy setting would take precedence over the broker.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """`fw run --sandbox`: run a package manager so that its install scripts see only the project."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """`SharedState`: a directory in our state directory that all sandboxes of one project or repository share."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ The home directory, the project's parent directory and the temporary directories
 set for each project. Every other path that is not shared is read-only, so a write there fails.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Collection, Iterator, Sequence

@@ -5,8 +5,6 @@ only sets up the sandbox and keeps it open. The command is a child of this proce
 as with nsenter(1). It has its own process group, so that it cannot signal the caller's.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

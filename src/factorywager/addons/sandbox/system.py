@@ -1,7 +1,5 @@
 """The system's files that every sandboxed command sees."""
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The settings of package managers and version managers, which the sandbox gets as copies without credentials."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence

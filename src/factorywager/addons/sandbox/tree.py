@@ -1,7 +1,5 @@
 """Finds the files in a project that programs outside the sandbox run or trust."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

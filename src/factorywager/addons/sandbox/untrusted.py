@@ -3,8 +3,6 @@
 Paths are absolute and real. No function follows a symbolic link in any component, or waits for a FIFO.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

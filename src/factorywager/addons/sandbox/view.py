@@ -1,7 +1,5 @@
 """`ToolView`: the caller's programs and their settings, as a sandbox sees them."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Format 1 computes IDs differently (see `legacy_baseline`), and does not record which key made them.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Extract the compressed data from PostgreSQL and Redis dump files."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The data is compressed and written as base64, hex or a git binary patch, or it i
 `curl --trace` and `xxd` print. The search for values reports where such data may start.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from base64 import b64decode, b85decode

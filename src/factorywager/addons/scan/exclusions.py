@@ -1,7 +1,5 @@
 """Exclude files from a scan of commits with the ``.fwignore`` files in those commits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 

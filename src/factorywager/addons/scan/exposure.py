@@ -1,7 +1,5 @@
 """`Exposure`: who can read a plaintext copy, as far as this machine can tell."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`FileSearch`: every file below some paths, each searched or skipped with a reason."""
 
-from __future__ import annotations
-
 import io
 import os
 import stat

@@ -1,7 +1,5 @@
 """`Finding`, `SkippedPath` and `Findings`: the results of a scan."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 `ObjectLocator` finds the object that holds a hit, and `trace_commits` the commits that added it, with its paths.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Stable IDs for findings: one name per path however it was typed, and IDs for stores that have no key."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

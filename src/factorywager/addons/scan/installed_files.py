@@ -3,8 +3,6 @@
 Possible secrets in them are not the user's: they are keys of tests, and examples in documentation.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 from base64 import urlsafe_b64encode

@@ -4,8 +4,6 @@ Their IDs are made from the value, the encoding, and the path as it was typed. T
 show whether this store's key made them, and each new finding is compared with them as it is found.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Search processes and logs: the environments and arguments of processes, and systemd's journal."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

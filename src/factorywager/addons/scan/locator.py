@@ -1,7 +1,5 @@
 """`Window` is the part of a stream that is in memory. A `Locator` turns a hit in it into a path and line."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final, Protocol
 
 from .finding import HitLocation, ScanTarget

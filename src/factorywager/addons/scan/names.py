@@ -1,7 +1,5 @@
 """Find secrets in the names of files and directories, and mask them in reports."""
 
-from __future__ import annotations
-
 import io
 import re
 from bisect import bisect_right

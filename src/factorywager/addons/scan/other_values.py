@@ -1,7 +1,5 @@
 """`OtherValues`: what a scan searches for besides the values of the store in use."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:

@@ -3,8 +3,6 @@
 The page loads no resources, prints well, and embeds the report itself.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

@@ -4,8 +4,6 @@ Writers cut text into pieces, to set each letter in its place, and write the num
 table in each font leads from the numbers back to the letters (ISO 32000-1, 9.10.3).
 """
 
-from __future__ import annotations
-
 import errno
 import io
 import re

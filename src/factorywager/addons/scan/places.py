@@ -4,8 +4,6 @@ Paths are relative to the home directory, and ``*`` is a wildcard. Most tools us
 systems. Every path is tried on every system, because a home may be shared, as between Windows and WSL.
 """
 
-from __future__ import annotations
-
 import fnmatch
 import os
 import re

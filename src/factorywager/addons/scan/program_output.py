@@ -1,7 +1,5 @@
 """Read the output of git and other programs in short waits, so that a scan can be canceled meanwhile."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from time import sleep

@@ -1,7 +1,5 @@
 """Collect the project values that a scan searches for, besides those in the selected store."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress

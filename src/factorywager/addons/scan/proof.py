@@ -1,7 +1,5 @@
 """`prove`: a report of the search, its findings and the remaining steps; `sealing` seals and signs it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any

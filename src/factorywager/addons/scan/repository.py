@@ -1,7 +1,5 @@
 """`RepositorySearch`: searches every object that git keeps, reachable or not, packed or loose."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress

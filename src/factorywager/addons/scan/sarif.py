@@ -1,7 +1,5 @@
 """Findings as SARIF 2.1.0 (OASIS), which code hosts and editors display."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote

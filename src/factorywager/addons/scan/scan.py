@@ -1,7 +1,5 @@
 """`scan`: finds copies of a store's values, in plain text or encoded."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """`Scanner`: runs streams of any length through the search, one after another, in a single buffer."""
 
-from __future__ import annotations
-
 import os
 from bisect import bisect_left, insort
 from collections import Counter

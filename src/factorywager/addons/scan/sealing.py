@@ -12,8 +12,6 @@ A page is sealed and signed as a whole, and the report inside by itself.
 Reports of version 1.3 have format 1: a seal under a key of its own, and no seal of the page.
 """
 
-from __future__ import annotations
-
 import hmac
 import re
 from collections.abc import Callable, Mapping

@@ -7,8 +7,6 @@ everything that may stand for each (`matching.notations`), whichever characters 
 The engine keeps the anchors, at most 32 bytes of each form, in ordinary memory that cannot be wiped (SECURITY.md).
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right
 from collections import defaultdict

@@ -3,8 +3,6 @@
 Searching the whole repository instead would report files that the user has not asked about.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """`StoredValue`: one value to search for, in locked memory, with the entries that hold it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

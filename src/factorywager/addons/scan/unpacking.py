@@ -5,8 +5,6 @@ that a piece of bzip2 or LZMA holds: 3 KB may be 8 GB.  zlib streams are also fo
 and in PDF.
 """
 
-from __future__ import annotations
-
 import bz2
 import io
 import lzma

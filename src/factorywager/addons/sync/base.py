@@ -1,7 +1,5 @@
 """`SyncBase`: the last synced state of each entry. It is stored in the encrypted records, never in git."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from json import dumps, loads
 from typing import Final

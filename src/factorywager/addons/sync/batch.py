@@ -1,7 +1,5 @@
 """Apply the changes of many remotes under one lock, with one reading of the journals and one write of a team file."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import TYPE_CHECKING
 

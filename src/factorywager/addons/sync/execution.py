@@ -1,7 +1,5 @@
 """`PlanExecutor`: makes the changes of a plan in batches, and records what is in sync after each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import groupby
 from types import MappingProxyType

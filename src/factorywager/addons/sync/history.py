@@ -6,8 +6,6 @@ The merge compares both sides with the state at the latest sync that both have s
 there: later syncs are forgotten. Clocks are not used.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping, Sequence
 from json import dumps, loads

@@ -1,7 +1,5 @@
 """`ServiceSync`: the work behind the library's `Sync`, which documents each method."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar

@@ -1,7 +1,5 @@
 """The three-way merge: decide each entry's change from its local, remote and last synced states. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 from enum import StrEnum

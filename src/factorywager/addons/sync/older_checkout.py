@@ -1,7 +1,5 @@
 """Withhold the changes that would only be made because the checkout is older than the stores."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Decide what `fw team push` or `fw team pull` does with one secret, from the three-way merge. No I/O."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple, TypeAlias
 
 from .merging import EntryChange, SyncAction

@@ -1,7 +1,5 @@
 """`SyncPlace`: where a remote's entries are, and whether that is where they were at the last sync."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple

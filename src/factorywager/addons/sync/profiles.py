@@ -1,7 +1,5 @@
 """Keep a profile from starting to sync with entries that are another profile's, which would mix the two."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from contextlib import suppress

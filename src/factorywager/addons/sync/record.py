@@ -1,7 +1,5 @@
 """The journal record of a change, written first so that it can be undone, and the marker of a sync in progress."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 

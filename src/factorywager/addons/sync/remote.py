@@ -1,7 +1,5 @@
 """`SyncRemote`: a ``[sync.NAME]`` table of the manifest, which pairs a local service with a remote one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 

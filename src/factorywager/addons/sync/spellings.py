@@ -4,8 +4,6 @@ The merge and the base know a variable by one name, and each side has a key for 
 may hold different values, so each is synced under its own name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

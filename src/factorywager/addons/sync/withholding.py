@@ -1,7 +1,5 @@
 """Withhold the changes to values that the user keeps to themselves, unless the user has named them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

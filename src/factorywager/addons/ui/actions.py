@@ -3,8 +3,6 @@
 The terminal UI runs exactly these commands, so it can do nothing that the command line cannot.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """The Textual application of `fw ui`."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Iterable

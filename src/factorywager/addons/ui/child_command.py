@@ -1,7 +1,5 @@
 """Runs an `fw` command as a child process whose output the terminal UI shows."""
 
-from __future__ import annotations
-
 import asyncio
 import codecs
 import os

@@ -1,7 +1,5 @@
 """Runs commands from the terminal UI. It shows each command line, and runs exactly that."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

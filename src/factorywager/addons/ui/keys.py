@@ -1,7 +1,5 @@
 """`KeyBar` and `Help`: the keys, and the command that each stands for."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from rich.table import Table

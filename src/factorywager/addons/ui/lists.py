@@ -1,7 +1,5 @@
 """`RowList`: a list of rows with a cursor, for thousands of them: only the visible ones are drawn."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence
 from typing import ClassVar, Final

@@ -1,7 +1,5 @@
 """`NAVIGATION`: the keys that move, the same in every list and pane; `Pane`, text that they scroll."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from textual.binding import Binding, BindingType

@@ -1,7 +1,5 @@
 """Renders the summary line, an entry's details and the notes as styled text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Tells pasted text from typed keys on a terminal that does not mark pastes (no bracketed paste)."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Final
 

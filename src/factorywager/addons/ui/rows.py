@@ -1,7 +1,5 @@
 """Builds the rows of the terminal UI's lists of services and secrets."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Loads the terminal UI's data. One background thread queries the store, so that keys never wait for it."""
 
-from __future__ import annotations
-
 import glob
 import os
 import shlex

@@ -1,7 +1,5 @@
 """`ValueView`: shows a value for a few seconds, and keeps nothing of it afterwards."""
 
-from __future__ import annotations
-
 from codecs import getincrementaldecoder
 from collections.abc import Iterator
 from itertools import islice

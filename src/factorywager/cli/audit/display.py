@@ -1,7 +1,5 @@
 """How the audit commands present records and verdicts to people."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final
 

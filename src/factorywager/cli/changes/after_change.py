@@ -5,8 +5,6 @@ variable and the next step. `Session.finish_changes` calls it with every entry t
 command gets it without asking.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING

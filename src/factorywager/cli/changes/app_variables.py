@@ -1,7 +1,5 @@
 """Point to the app's folder when a command at a monorepo's root names a variable that only an app declares."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """The part of `after_change` for deleted values: report what `run` does without them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing, suppress
 from itertools import filterfalse

@@ -1,7 +1,5 @@
 """Warn if a command has stored a value that a removed team member, or an outsider of its profile, knows."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.hints import get_hint_builder

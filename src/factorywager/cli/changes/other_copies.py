@@ -1,7 +1,5 @@
 """After a command has changed entries, tell the user where their old values remain."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Warnings about files that refer to an entry, for commands that delete, rename or share it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Container
 from contextlib import suppress

@@ -4,8 +4,6 @@ A command changes one entry. A variable may also be in another profile, source, 
 the shared service or under another spelling. A script that removes a leaked value must not miss those.
 """
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A rotation updates every copy of the old value (`addons/rotation`). Any other ch
 machine, so it leaves the other copy as it is, and prints the command that changes it.
 """
 
-from __future__ import annotations
-
 import copy
 import os
 from collections.abc import Collection, Iterable, Mapping

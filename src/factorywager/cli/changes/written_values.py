@@ -1,7 +1,5 @@
 """The part of `after_change` for new values: link their lines, and check that `run` delivers them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing, suppress

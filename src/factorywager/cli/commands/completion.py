@@ -18,8 +18,6 @@ For PowerShell, to $PROFILE:
     factorywager completion powershell | Out-String | Invoke-Expression
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, get_args
 
 from factorywager.cli.options import CommonOptions, argument

@@ -1,7 +1,5 @@
 """The ``--json`` output types of `completion` and `version`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict
 
 from factorywager.cli.schemas import Schema

@@ -1,7 +1,5 @@
 """Print the version, the commit that it was built from, and whether it has the native client."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """Inspect the client process through /proc (proc(5)), and adopt its context."""
 
-from __future__ import annotations
-
 import os
 import select
 import socket

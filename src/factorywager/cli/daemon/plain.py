@@ -3,8 +3,6 @@
 It starts the daemon, or runs a command that the daemon did not answer.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

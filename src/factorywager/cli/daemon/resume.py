@@ -1,7 +1,5 @@
 """Finish a command that the C client began with the daemon: deduct the time it waited, or report its write error."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from functools import partial

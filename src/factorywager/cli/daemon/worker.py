@@ -4,8 +4,6 @@ The client does nothing until it has the complete response, and without one the 
 this process can exit at any point, and does so at every error, prompt or write.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

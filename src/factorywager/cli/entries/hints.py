@@ -1,7 +1,5 @@
 """The commands in a session's hints; `project/hints.py` decides how they are written."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final

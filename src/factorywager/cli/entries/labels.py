@@ -1,7 +1,5 @@
 """How messages name a secret: in a project, `AUTH_SECRET` instead of `local.shop/auth-secret`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path

@@ -15,8 +15,6 @@ that stands for a variable gets the usual spelling instead.
 Reading falls back to the shared service. A change stays in the project and in the selected profile.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final

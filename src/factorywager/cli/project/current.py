@@ -1,7 +1,5 @@
 """The project that a command runs in, and its resolver.  Each is created once per session."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """`DeclarationRemoval`: remove a variable from the manifest, so that `run` stops requiring it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple

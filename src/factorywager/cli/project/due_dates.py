@@ -1,7 +1,5 @@
 """The due dates of a project's values, as `check` and `explain` show them."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from . import current

@@ -1,7 +1,5 @@
 """Give an app of a workspace a reference for each secret of the root that its dotenv file or example names."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Name the deployments that lack a value, each with the command that supplies it."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final

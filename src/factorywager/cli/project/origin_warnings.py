@@ -1,7 +1,5 @@
 """Name each value that a command sends somewhere for a profile, although it is not that profile's own."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The profiles of the current project, as `fw status` lists them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Remove or rename a variable's comments and references in the imported dotenv files."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 

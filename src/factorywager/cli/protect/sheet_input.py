@@ -1,7 +1,5 @@
 """Read recovery sheets from a file, or prompt for their words."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final

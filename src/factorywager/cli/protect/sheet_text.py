@@ -4,8 +4,6 @@ The words may have numbers, be in rows or columns, and have other text around th
 each plausible reading can be tried without mistaking other text for a sheet.  Messages never contain a word.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from functools import cache

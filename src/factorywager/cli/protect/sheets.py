@@ -8,8 +8,6 @@ shamir-mnemonic does the cryptography. Its errors quote the words of a sheet, so
 been suppressed: ``raise ... from None`` would keep it in ``__context__``.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Check an entry against its declarations in the manifest, before a command stores it."""
 
-from __future__ import annotations
-
 import os
 import stat
 from contextlib import suppress

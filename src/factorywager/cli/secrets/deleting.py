@@ -1,7 +1,5 @@
 """What the commands that delete for good have in common: they check their options, and say how far they reach."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.naming import is_project_service

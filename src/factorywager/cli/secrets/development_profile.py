@@ -1,7 +1,5 @@
 """Let `fw set` without a profile change development's value, if that is the one that the app uses."""
 
-from __future__ import annotations
-
 import copy
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final

@@ -4,8 +4,6 @@ Sources: vim's starting.txt (`-n`, `-i`); nano(1); emacs' manual, "Reliable Savi
 Other editors get no extra options. Every editor's `TMPDIR` is the private directory.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Rewords the library's errors about one secret for the command line: the user's name for it, and a useful hint."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

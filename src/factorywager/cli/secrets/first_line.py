@@ -1,7 +1,5 @@
 """Read and replace the first line of a secret in `pass` format: the password, then fields and notes."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

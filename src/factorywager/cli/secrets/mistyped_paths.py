@@ -1,7 +1,5 @@
 """Recognize a path that leads to no file, where a file's contents were wanted."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

@@ -1,7 +1,5 @@
 """What `fw list` adds at a terminal: a column for each profile, with each secret's state there."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 from typing import TYPE_CHECKING, Final

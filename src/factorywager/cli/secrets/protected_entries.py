@@ -1,7 +1,5 @@
 """Find the protected secrets, to mark them in a listing."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

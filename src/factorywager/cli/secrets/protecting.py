@@ -4,8 +4,6 @@ The ciphertext is written first, and the readable versions are deleted last. If 
 run uses those versions to find the remaining copies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple, cast

@@ -1,7 +1,5 @@
 """`purge`: remove a secret, its versions, and the copies in the undo data of imports, rotations and other runs."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import closing

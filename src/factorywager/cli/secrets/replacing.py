@@ -1,7 +1,5 @@
 """Ask before a value is replaced for good."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 

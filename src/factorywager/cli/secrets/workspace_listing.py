@@ -1,7 +1,5 @@
 """What `fw list` adds at a workspace's root: each secret's app, its state in the team, and notes."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.changes.team_changes import get_team_copy_updater

@@ -1,7 +1,5 @@
 """Open the team file for the current command."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ArgumentValueError

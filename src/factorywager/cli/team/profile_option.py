@@ -1,7 +1,5 @@
 """The option ``--profile`` of `team add` and `team remove`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions, ProjectOptions

@@ -1,7 +1,5 @@
 """What restricting a profile means for the projects that use a team file: checks, notes and their ``requires``."""
 
-from __future__ import annotations
-
 import os
 import tomllib
 from collections.abc import Iterator, Sequence

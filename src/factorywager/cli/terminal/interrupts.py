@@ -1,7 +1,5 @@
 """`guarantee_cleanup`: run cleanup code even if the user or the system terminates the program."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Warn if more than a value was pasted at a hidden prompt, where the user cannot see it."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

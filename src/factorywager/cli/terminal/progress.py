@@ -1,7 +1,5 @@
 """`ProgressLine`: show the progress of a long operation on one terminal line, which each update overwrites."""
 
-from __future__ import annotations
-
 import time
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, TypeVar

@@ -1,7 +1,5 @@
 """Read a secret from the argument list, a pipe, or a hidden prompt."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final

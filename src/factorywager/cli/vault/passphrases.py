@@ -1,7 +1,5 @@
 """Read a new vault passphrase from the configured file, or prompt for it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -4,8 +4,6 @@ A service is copied, read back and switched before its originals are deleted, so
 Values are moved in their stored form and keep their dates. Previous versions stay where they are, with the keyring's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from typing import Any

@@ -4,8 +4,6 @@ There is one for each store and kind of record: undo data, previous versions, le
 in the store that the records are about.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Sequence

@@ -3,8 +3,6 @@
 These run through the middleware like any other operation, so observers and the audit log see them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar, cast
 

@@ -3,8 +3,6 @@
 Django reads ``DATABASES`` for every command, and creates a connection to import any model, also for ``collectstatic``.
 """
 
-from __future__ import annotations
-
 from typing import Any, NoReturn
 
 from django.core.exceptions import ImproperlyConfigured

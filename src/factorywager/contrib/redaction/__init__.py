@@ -1,7 +1,5 @@
 """`Redactor`: replace secrets with ``[masked:NAME]`` in text and in arbitrary objects."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from copy import copy
 from threading import Lock

@@ -1,7 +1,5 @@
 """Collect every value that a project's secrets have in this process, so that the one in use is among them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING

@@ -5,8 +5,6 @@ with a real traceback. Each frame has the location and name of the original, and
 when a formatter asks for them, because turning an object into text may cost a database query.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """The wrappers that `guard` installs around the output functions of logging, warnings and the interpreter."""
 
-from __future__ import annotations
-
 import linecache
 import logging
 import sys

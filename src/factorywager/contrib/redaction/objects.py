@@ -1,7 +1,5 @@
 """`ObjectWalk`: copies any object with each secret replaced by a mask."""
 
-from __future__ import annotations
-
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """`redact_record`: mask the secrets in a `logging.LogRecord`."""
 
-from __future__ import annotations
-
 import sys
 from copy import copy
 from logging import LogRecord

@@ -1,7 +1,5 @@
 """Read an age file that may be in ASCII armor (`age --armor`), which is strict PEM."""
 
-from __future__ import annotations
-
 import codecs
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The age file format: a header with the file key encrypted to each recipient, then the payload in 64 KiB chunks."""
 
-from __future__ import annotations
-
 import hmac
 import io
 import os

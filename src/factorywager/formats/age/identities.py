@@ -3,8 +3,6 @@
 No message quotes the input.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Callable, Sequence

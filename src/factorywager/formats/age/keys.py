@@ -1,7 +1,5 @@
 """age's recipient and identity types: passphrases, X25519 keys, and SSH keys (Ed25519 and RSA)."""
 
-from __future__ import annotations
-
 import os
 from base64 import b64decode, b64encode
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable

@@ -3,8 +3,6 @@
 These are only the keys' texts. `system.age_plugin` runs the plugin.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Final

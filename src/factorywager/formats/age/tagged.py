@@ -3,8 +3,6 @@
 Only the device's own plugin decrypts. The key is wrapped with HPKE in base mode (RFC 9180).
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ JSON from Aegis, 2FAS, andOTP, FreeOTP+, Raivo, Proton Authenticator and Stratum
 them or as Google Authenticator's QR codes contain them.  Bitwarden Authenticator writes Bitwarden's format.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -3,8 +3,6 @@
 Reads logins, cards, identities, SSH keys, notes and custom fields. Items in the trash are reported but not moved.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The custom fields that NordPass and RoboForm write into the cells of a CSV export."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Final, NamedTuple

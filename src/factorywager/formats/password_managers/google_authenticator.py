@@ -3,8 +3,6 @@
 Google publishes no schema.  The field numbers are those that Aegis reads (google_auth.proto).
 """
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Iterator
 from typing import Final, NamedTuple

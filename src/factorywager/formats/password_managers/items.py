@@ -1,7 +1,5 @@
 """Helpers for password managers' exports: account names, notes, cards, attachments and one-time password seeds."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """`find_items`: the items of a password manager's JSON export, with a title for each of their secrets."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Mapping
 from itertools import chain, count

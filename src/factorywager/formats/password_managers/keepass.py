@@ -4,8 +4,6 @@ The file specifies its own key derivation cost. An unrealistically high cost is 
 exhaust memory.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Callable, Iterator, Mapping, Sequence

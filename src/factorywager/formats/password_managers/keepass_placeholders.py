@@ -4,8 +4,6 @@ Other text in braces is part of the value.  A placeholder whose result changes o
 the versions of KeePassXC, is an error, and so is a reference to nothing, which KeePassXC shows as an empty text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple

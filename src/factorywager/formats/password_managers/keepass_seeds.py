@@ -4,8 +4,6 @@ KeePassXC has a URL in ``otp``, where the KeeOtp plugin has ``key=…&size=8``. 
 have ``TOTP Seed`` and ``TOTP Settings``.  KeePass 2 has ``TimeOtp-…`` (keepass.info/help/base/placeholders.html).
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Mapping

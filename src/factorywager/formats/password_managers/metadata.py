@@ -3,8 +3,6 @@
 The labels come from sample exports, and from the importers of Bitwarden, Proton Pass and pass-import.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

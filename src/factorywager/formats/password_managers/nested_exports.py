@@ -1,7 +1,5 @@
 """`find_export_secrets`: recognize a password manager's export in JSON, YAML or TOML, and list what is not metadata."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 Its CSV export is read like any CSV file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from io import BytesIO

@@ -5,8 +5,6 @@ standard notation: KeePassXC writes ``encoder=steam``, Bitwarden ``steam://SEED`
 ``otpauth://steam/``, and Steam's own URL only has ``issuer=Steam``.
 """
 
-from __future__ import annotations
-
 import hmac
 import re
 from base64 import b32decode, b32encode

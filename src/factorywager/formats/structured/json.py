@@ -3,8 +3,6 @@
 Comments and trailing commas are accepted; see `json_text`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Edit one value in a JSON or JSONC document, and keep the rest: comments, trailing commas, newlines and a BOM."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """`list_fields`: the strings in a value that is itself JSON, such as exported cookies, each with its name."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

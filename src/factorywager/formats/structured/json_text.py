@@ -3,8 +3,6 @@
 .NET's ``appsettings.json``, TypeScript's and VS Code's files have both.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ The ``data`` of a ``kind: Secret`` must be base64, or kubectl rejects the whole 
 written. `_CLOUD_BASE64_MEMBERS` lists the base64 fields of cloud CLIs.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re

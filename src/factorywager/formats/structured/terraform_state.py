@@ -4,8 +4,6 @@ Terraform compares a state with the real resources.  With a reference in it, Ter
 or could not read the state at all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

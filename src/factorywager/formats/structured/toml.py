@@ -3,8 +3,6 @@
 `tomllib` parses the file but reports no offsets, so `toml_text` computes them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@ Each edit is verified by parsing the result and comparing it with the expected v
 It raises `UneditableTomlError` if the document has a form that does not allow it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

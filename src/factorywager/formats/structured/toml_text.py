@@ -1,7 +1,5 @@
 """Locate the keys and values of a TOML document, because `tomllib` reports no offsets."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple, TypeAlias

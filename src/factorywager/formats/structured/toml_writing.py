@@ -1,7 +1,5 @@
 """Write keys, values and whole documents as TOML."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Only PyYAML's event stream is used, because events have positions. No tree is bu
 small file cannot grow exponentially.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple

@@ -4,8 +4,6 @@ The tree is built from PyYAML's events.  PyYAML's own composer rejects an anchor
 allows, and has no limit on nesting or aliases.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final

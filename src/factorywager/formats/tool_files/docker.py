@@ -1,7 +1,5 @@
 """``~/.docker/config.json``: the account of each registry, as base64 of ``user:password``, and tokens."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final

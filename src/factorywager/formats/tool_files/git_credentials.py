@@ -1,7 +1,5 @@
 """``~/.git-credentials``: a URL per line, with a percent-encoded password in it (git's credential-store)."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import Counter

@@ -4,8 +4,6 @@
 option names are lowercased, so user names are too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """``~/.kube/config``: tokens, passwords and embedded keys, each keyed by the name of its cluster, user or context."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping
 

@@ -3,8 +3,6 @@
 The clients work on bytes, so Latin-1's no-break space is whitespace even when it is part of a multibyte character.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

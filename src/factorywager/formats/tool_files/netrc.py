@@ -4,8 +4,6 @@
 ``"…"``, ``\\`` before any character, ``#`` to the end of the line.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

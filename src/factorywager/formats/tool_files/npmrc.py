@@ -3,8 +3,6 @@
 Python has no parser for it, so this module reimplements `ini`. The tests compare it with npm.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple, NoReturn

@@ -1,7 +1,5 @@
 """``pg_service.conf``, parsed like libpq: no quoting, no space before ``=``, and the first duplicate wins."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

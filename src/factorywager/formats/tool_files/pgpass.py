@@ -1,7 +1,5 @@
 """``~/.pgpass`` as libpq reads it: ``host:port:database:user:password``, with a backslash before ``:`` and ``\\\\``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

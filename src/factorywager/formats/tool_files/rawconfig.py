@@ -3,8 +3,6 @@
 `ini` handles INI files of unknown tools.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 Sources: `fs/config/obscure` and `fs/config/crypt.go` in rclone, and the options there that have ``IsPassword``.
 """
 
-from __future__ import annotations
-
 import hashlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Callable, Mapping

@@ -18,8 +18,6 @@ may reject an operation, so rejections are recorded too. Without a log, the rest
 The file format is in ``middleware/audit/format/``.
 """
 
-from __future__ import annotations
-
 import os
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final

@@ -5,8 +5,6 @@ the store that has the log's seed saves one periodically. Programs that run as t
 checkpoint that has left the machine (`checkpoints`).
 """
 
-from __future__ import annotations
-
 import ctypes
 from collections.abc import Callable
 from time import time_ns

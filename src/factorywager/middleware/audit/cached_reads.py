@@ -3,8 +3,6 @@
 A program that is killed loses at most that minute's counts.
 """
 
-from __future__ import annotations
-
 import atexit
 import weakref
 from collections import Counter

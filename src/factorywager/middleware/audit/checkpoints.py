@@ -4,8 +4,6 @@ With a checkpoint and the public key, a later check shows whether the log still 
 the log's files, but neither the store nor the log's key.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import AuthenticationError, CorruptError, NotFoundError

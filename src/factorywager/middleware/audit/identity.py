@@ -4,8 +4,6 @@ None of it is verified: a process can change its own name and environment.  The 
 because they may hold secrets.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping

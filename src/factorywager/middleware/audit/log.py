@@ -1,7 +1,5 @@
 """`AuditLog`: write audit records, from any number of threads and processes."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from time import monotonic, sleep, time_ns

@@ -1,7 +1,5 @@
 """Delete the oldest segments of the audit log, keeping the rest verifiable, and compress finished segments."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from time import time

@@ -1,7 +1,5 @@
 """`LogReader`: read the records of an audit log, and decrypt their secret names with the log's seed."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """`AuditRecorder`: run an operation and write its audit record."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from time import perf_counter
 from typing import TYPE_CHECKING, Any, Final

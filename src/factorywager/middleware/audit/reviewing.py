@@ -1,7 +1,5 @@
 """Find unusual activity in the audit log, compared with its earlier records."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from datetime import datetime

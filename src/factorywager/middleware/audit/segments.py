@@ -1,7 +1,5 @@
 """`Segment`: read the files that contain a log's records."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final, NamedTuple

@@ -5,8 +5,6 @@ the log's seed, so it stays valid as the clock moves and as other segments come 
 records are intact: `verifying` checks that, and never reads a summary.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from array import array

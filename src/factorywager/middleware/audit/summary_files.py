@@ -4,8 +4,6 @@ A file is a nonce and one AES-GCM message, under a key derived from the log's se
 a file that is damaged, belongs to another log, or was written in another layout fails to decrypt, and is rebuilt.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

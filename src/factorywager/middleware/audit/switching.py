@@ -4,8 +4,6 @@ The store in use at that moment keeps the log's first seed, in `ref.AUDIT_SERVIC
 and to decrypt its names; the log's files alone allow neither.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final

@@ -5,8 +5,6 @@ the result is never just "intact". It says how far the log is confirmed complete
 records are valid but unconfirmed, and which anchors were unavailable.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import StoreError

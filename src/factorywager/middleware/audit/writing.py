@@ -10,8 +10,6 @@ A record is written to the segment before the state is updated. If a writer is k
 than the state says, and the next writer recovers the complete records.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from time import time_ns

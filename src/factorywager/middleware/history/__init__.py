@@ -5,8 +5,6 @@
 and no file is opened, unless an operation needs the history.
 """
 
-from __future__ import annotations
-
 import os
 from functools import partial
 from time import time

@@ -1,7 +1,5 @@
 """Previous versions and expiry dates of one store's secrets, in a vault whose key is in that store."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """`compare`: compare two values by fingerprint, as a whole or field by field for JSON and URLs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """`HistoryStore`: adds previous versions and expiry dates to a store that supports neither."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress

@@ -7,8 +7,6 @@ that they write is derived from one.
 `OfflineMiddleware` is in this file, and the encrypted cache in `copies`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from factorywager.errors import (

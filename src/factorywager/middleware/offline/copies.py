@@ -1,7 +1,5 @@
 """`OfflineCache`: an encrypted local copy of a remote store's values."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Encrypt and decrypt protected values for the middleware, which imports this module on first use."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial

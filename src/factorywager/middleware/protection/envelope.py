@@ -4,8 +4,6 @@ The file contains the entry's service and name as a JSON array, a newline, and t
 stanza, which age ignores, with the ID of the key.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from hashlib import sha256

@@ -3,8 +3,6 @@
 Only the file's path is recorded. Some plugins keep key material in the identity, which must stay out of the store.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """Ask the user to unlock a protection key: with its identity files first, then with its passphrase."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial

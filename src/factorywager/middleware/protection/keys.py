@@ -3,8 +3,6 @@
 Each record is one entry, named after its key, so a new key or a restored backup never overwrites another key.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -1,7 +1,5 @@
 """Ask a person for a passphrase or PIN: on the controlling terminal, or else in a pinentry dialog."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 A module is imported when one of its verbs is first used: all together would add 4 % to a `get`.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 

@@ -6,8 +6,6 @@ does that atomically. For other stores, one user's processes on one machine stor
 machines can still overwrite each other's value.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import suppress

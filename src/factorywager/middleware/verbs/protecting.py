@@ -3,8 +3,6 @@
 ``middleware/protection/`` is imported only if a value has to be encrypted.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 This is separate from ``entries.py``, whose import of the capability protocols takes as long as reading fifty secrets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@ or all entries of the service, and verifies each copy. With `--all`, it copies t
 The original entries are kept, so the other program continues to work. Use `--remove` to delete them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast
 

@@ -1,7 +1,5 @@
 """GitHub Actions annotations: "workflow commands" that show a message beside a line of a file."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """One error for the problems of several apps, so that a command at a workspace's root reports them all."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from factorywager.errors import (

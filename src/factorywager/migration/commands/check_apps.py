@@ -1,7 +1,5 @@
 """The part of `fw check` at a workspace's root: each app in its own folder, and then all of them from the root."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The dotenv part of `fw check`: the searches that `fw import` does, beside the warnings of `run`."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The part of `fw check` for a selected profile: what a deployment's clone lacks, and what the profile inherits."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.cli.project.lacking_profiles import advise_supplying, describe_deployments, get_survey

@@ -1,7 +1,5 @@
 """The types of the ``--json`` output of `import`, `migrate`, `adopt`, `init`, `setup` and `check`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict, get_args
 
 from factorywager.cli.documents import KeyringLibrary, Status

@@ -1,7 +1,5 @@
 """Offer the start hooks after `import` and `setup`. Nothing here makes those commands fail."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

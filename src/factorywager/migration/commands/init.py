@@ -8,8 +8,6 @@ service.
 To move the secrets out of an existing `.env` file and keep your dotenv loader, use `fw import` instead.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Human-readable text for the labels that `--json` prints as ``looks_like`` and ``why``, and for a dry run."""
 
-from __future__ import annotations
-
 from typing import Final
 
 DRY_RUN_HEADING: Final = "Dry run: nothing was changed. A real run would report:"

@@ -1,7 +1,5 @@
 """Build the JSON document that `migrate` and each kind of `import` print."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, cast
 

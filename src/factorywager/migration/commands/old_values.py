@@ -1,7 +1,5 @@
 """Warn if an import or its undo brings back a value that the team has replaced, or that is exposed."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

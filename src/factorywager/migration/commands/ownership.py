@@ -1,7 +1,5 @@
 """Keep `import` and `migrate` out of another repository's service, and record who owns the one that they fill."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress

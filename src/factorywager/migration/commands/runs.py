@@ -1,7 +1,5 @@
 """Output of `migrate --list`, `--undo`, `--resume` and `--forget`, which act on earlier migrations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 

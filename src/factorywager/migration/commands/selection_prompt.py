@@ -1,7 +1,5 @@
 """Let the user of `import` or `migrate` pick variables from a list."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -1,7 +1,5 @@
 """Advice on values that only the team file has, or only the user."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Warn if secrets leave files that outlive a container, for a vault that does not."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.migrated.file_records import FileTreatment

@@ -1,7 +1,5 @@
 """What `import`, `setup` and `check` do about the lines that a start with a profile has made yield."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Find the stored values that a copied app gets from its original's service."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import closing

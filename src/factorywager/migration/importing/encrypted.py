@@ -3,8 +3,6 @@
 No loader can read such a file, so its settings are stored too, and no ``[dotenv]`` table governs its variables.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple

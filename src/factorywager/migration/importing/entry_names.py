@@ -1,7 +1,5 @@
 """Choose the store entries for the variables of one folder."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import closing, suppress

@@ -1,7 +1,5 @@
 """Choose the profile of an imported file whose name is not just ``.env.PROFILE``."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING

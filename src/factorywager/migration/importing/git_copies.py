@@ -1,7 +1,5 @@
 """Warn of the copies that git has of a file whose secrets move: in the last commit, and in the index."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Collection, Iterator

@@ -4,8 +4,6 @@
 may be a real secret, which `run --mask` and `export` must go on hiding.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final

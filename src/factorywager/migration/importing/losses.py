@@ -4,8 +4,6 @@ Each rule needs evidence in the project. What is only a guess is a warning in `c
 findings for the secrets that have moved.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Final

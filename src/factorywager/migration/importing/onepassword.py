@@ -1,7 +1,5 @@
 """Resolve the 1Password references in dotenv files through ``op``, as ``op run --env-file`` would."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Ask the import's planner why a secret would stay in its file, so that `check` does not advise an import in vain."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Warn of private tokens under names that a bundler publishes, wherever the value is stored."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """Record the further files that a Python program loads, since `load` will replace the calls that name them."""
 
-from __future__ import annotations
-
 import os
 import posixpath
 import re

@@ -1,7 +1,5 @@
 """Put comments and references in place of the secrets of a dotenv file, and add the comment that explains them."""
 
-from __future__ import annotations
-
 import re
 from codecs import BOM_UTF8
 from collections.abc import Collection, Iterable, Iterator

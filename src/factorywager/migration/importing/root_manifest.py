@@ -1,7 +1,5 @@
 """Keep the manifest at a workspace's root current: the apps that it lists, and the profiles that they have."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING

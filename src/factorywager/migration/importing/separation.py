@@ -4,8 +4,6 @@ The values come first, then the dotenv files, and the manifest last. Until then 
 interruption loses nothing and the same command finishes the job.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Advise the users of direnv and mise, which read a dotenv file before `fw run` starts, and so without its secrets."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """`list_start_profiles`: the profiles with which `fw run` must start an app, so that it gets the moved secrets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """`ImportTarget`: the manifest and the service that a folder's secrets go to."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Sequence

@@ -1,7 +1,5 @@
 """Add the entries to turbo.json with which Turborepo passes the secrets on, and notices when one changes."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final

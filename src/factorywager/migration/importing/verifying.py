@@ -1,7 +1,5 @@
 """Check that an import changes no value: compare the planned files beforehand, and what `run` delivers afterwards."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress

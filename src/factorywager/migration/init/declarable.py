@@ -1,7 +1,5 @@
 """Which variable names a manifest can declare."""
 
-from __future__ import annotations
-
 from factorywager.formats.names import may_be_secret
 from factorywager.model.settings import DELIVERED_VARIABLE
 from factorywager.project.survey.env_reads.env_read import VARIABLE_NAME

@@ -3,8 +3,6 @@
 No part of a value is kept: only its type, by its shape, and whether it looks like a secret.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Find the variables that a project needs: in files of values, in other tools' manifests, and in its programs."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -3,8 +3,6 @@
 Values, ciphertexts and defaults are never copied.  A default only makes its variable optional.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 

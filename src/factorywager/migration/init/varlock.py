@@ -4,8 +4,6 @@ A variable is public only if the file says so literally.  If a condition, a func
 uncertain, it is treated as a secret.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple

@@ -5,8 +5,6 @@ only if ``CLOUDFLARE_INCLUDE_PROCESS_ENV`` is set.  If `.dev.vars` exists, they 
 (developers.cloudflare.com, "Environment variables and secrets").
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final

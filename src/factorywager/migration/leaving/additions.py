@@ -1,7 +1,5 @@
 """Find the variables that `run` delivers and no dotenv line stands for, in every app and profile."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Container, Mapping, Sequence
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Remove what the imports have made, once the files have their values. No stored value is ever changed."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 

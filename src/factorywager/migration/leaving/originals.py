@@ -1,7 +1,5 @@
 """Give lines the text that they had before the import, if their values are still the same."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple

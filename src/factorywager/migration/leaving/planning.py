@@ -1,7 +1,5 @@
 """`LeavingPlanner`: the new content of a project's files, and the stored values that will be in none of them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple

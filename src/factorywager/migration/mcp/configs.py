@@ -1,7 +1,5 @@
 """`McpConfig`: a file that configures MCP servers, the agent that reads it, and its servers."""
 
-from __future__ import annotations
-
 import os
 import re
 from codecs import BOM_UTF8

@@ -1,7 +1,5 @@
 """Build the `fw run` command for each agent, with the variables it needs to reach the store and any broker."""
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

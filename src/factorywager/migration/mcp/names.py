@@ -1,7 +1,5 @@
 """Choose the service and entry names under which MCP servers' tokens are stored."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

@@ -1,7 +1,5 @@
 """`find_tokens`: the plaintext secrets in an MCP configuration file, and whether `import` can move each one."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

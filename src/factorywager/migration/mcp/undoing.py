@@ -4,8 +4,6 @@
 so it also works after the import's journal has expired.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING

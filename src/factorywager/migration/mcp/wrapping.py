@@ -1,7 +1,5 @@
 """Rewrite a server's entry so that it starts through `fw run`, and back.  The rest of the file keeps its bytes."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

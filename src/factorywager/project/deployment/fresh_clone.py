@@ -4,8 +4,6 @@ It has the files that git tracks and the team's files as they are here, committe
 are empty.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final, Self
 

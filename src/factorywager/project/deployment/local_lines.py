@@ -3,8 +3,6 @@
 Elsewhere, the line of ``.env`` takes its place, and gives production's password development's host.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

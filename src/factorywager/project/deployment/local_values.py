@@ -1,7 +1,5 @@
 """The values that a profile would deploy, with their origins and fingerprints. Protected values stay locked."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from types import MappingProxyType

@@ -1,7 +1,5 @@
 """Resolvers that predict a start without taking part in one: they run no command, and never prompt or unlock."""
 
-from __future__ import annotations
-
 from collections import ChainMap
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, Self, cast

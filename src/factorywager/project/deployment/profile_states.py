@@ -5,8 +5,6 @@ a profile that only `fw push` deploys, for a variable whose committed chain does
 command or an unreadable source may have the value.
 """
 
-from __future__ import annotations
-
 import warnings
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias

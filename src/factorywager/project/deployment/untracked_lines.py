@@ -1,7 +1,5 @@
 """Keep the lines of an untracked ``.env``, which are development's, out of a file for a deployment."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError

@@ -1,7 +1,5 @@
 """`ValueOrigins`: whose value a variable has in a profile, judged by everything that it is built from."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import closing
 from functools import cached_property

@@ -4,8 +4,6 @@ Resolve a variable first for an exact answer. Before that, a line counts even if
 parts of a stored template are unknown.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Final

@@ -4,8 +4,6 @@ A command at a workspace's root has one environment for all apps, and an app wit
 Turborepo passes these variables on, because they begin with ``TURBO_``. ``enterApp`` in preload.cjs reads them.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from typing import Final, TypeAlias

@@ -1,7 +1,5 @@
 """Find the files that a Compose command is told to read in place of ``.env``, and the variables that they set."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING

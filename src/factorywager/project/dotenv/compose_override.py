@@ -4,8 +4,6 @@
 Compose file, which has such entries for each service. That file has no value, and none of the user's changes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Stand in for `docker` in the ``PATH`` of a script, so that a Compose command there gets `compose_override` too."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

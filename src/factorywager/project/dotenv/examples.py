@@ -1,7 +1,5 @@
 """Choose the example from which a missing dotenv file is made."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

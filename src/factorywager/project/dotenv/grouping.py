@@ -1,7 +1,5 @@
 """Print one warning for each cause, while ``--json`` keeps one for each variable."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 from factorywager.model.plurals import join_first

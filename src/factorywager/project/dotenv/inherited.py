@@ -1,7 +1,5 @@
 """Find the secrets that an app of a workspace inherits, and that its dotenv file or example asks for."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from .values import is_sample

@@ -1,7 +1,5 @@
 """Find the dotenv line that shows that a value was stored, although it may be gone, as after a keyring reset."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -3,8 +3,6 @@
 Versions before 2.0 imported them so, and recorded no profile. They work that way until they are imported again.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@ The preload does the same for the programs that Node starts. The shim is no vari
 no export, no shell, and no hash of the values.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import Final

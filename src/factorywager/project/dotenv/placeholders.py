@@ -1,7 +1,5 @@
 """Find the values that a script or Makefile assigns before or after it loads a dotenv file."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Tell which plain variables Turborepo's strict mode keeps from its tasks."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.project.survey.turbo_config import TurboConfig, read_config

@@ -1,7 +1,5 @@
 """URLs, hosts, ports, mail addresses and paths."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

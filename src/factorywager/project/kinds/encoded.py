@@ -1,7 +1,5 @@
 """Structured types: JSON, PEM, JSON Web Tokens, SSH keys, UUIDs, encoded bytes and API tokens."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Infer a value's type from what it looks like.  No part of the value leaves this module."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The definition of a value type, and of the options that it takes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, Literal, TypeAlias
 

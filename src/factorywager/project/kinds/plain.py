@@ -1,7 +1,5 @@
 """Basic types: strings, numbers, booleans, enums, regular expressions and durations."""
 
-from __future__ import annotations
-
 import re
 import warnings
 from collections.abc import Mapping

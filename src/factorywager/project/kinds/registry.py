@@ -1,7 +1,5 @@
 """Every type of value, and its form in a manifest: ``type = "int"``, ``type = { int = { min = 1 } }``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Validate one manifest against the grammar: report unknown keys and malformed values, with their positions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final

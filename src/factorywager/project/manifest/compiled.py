@@ -3,8 +3,6 @@
 It is a JSON document with typed views, so that it can be cached and read again without the checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar

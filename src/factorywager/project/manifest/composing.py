@@ -4,8 +4,6 @@
 else is expanded: neither the environment nor a value's own text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final

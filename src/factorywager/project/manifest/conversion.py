@@ -4,8 +4,6 @@ In this order: ``line``, ``field`` (a part of a JSON or INI document), ``encodin
 ``pattern``.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from factorywager.model.fields import InvalidValueError, extract_field, make_count_error

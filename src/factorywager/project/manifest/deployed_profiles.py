@@ -1,7 +1,5 @@
 """Tell the profiles of deployments from those of development and tests.  No I/O."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from .compiled import DEFAULT_PROFILE

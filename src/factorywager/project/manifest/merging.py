@@ -4,8 +4,6 @@ A later file wins, key by key.  A value that is a table replaces the one before 
 ``profile.NAME`` win over the declaration's own, for each active profile, in their order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Literal, TypeAlias
 

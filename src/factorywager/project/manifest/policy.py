@@ -1,7 +1,5 @@
 """Rotation policies: a value is due when it is older than its declaration allows, or about to expire."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ArgumentValueError

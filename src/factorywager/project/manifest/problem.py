@@ -1,7 +1,5 @@
 """An error or warning in a manifest, with its position.  All problems are reported at once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from factorywager.model.named_tuple import NamedTuple

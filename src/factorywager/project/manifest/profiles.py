@@ -1,7 +1,5 @@
 """The active profiles: those that were named, and all that they inherit from."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

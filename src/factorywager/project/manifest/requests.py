@@ -11,8 +11,6 @@ one segment or a part of one, and ``**`` any number of segments; ``*.`` at the b
 missing.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Final

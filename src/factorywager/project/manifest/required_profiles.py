@@ -1,7 +1,5 @@
 """What a list of profiles under ``required`` means.  No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

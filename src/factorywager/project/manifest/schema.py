@@ -1,7 +1,5 @@
 """The JSON Schema of a manifest, for editors (draft 2020-12)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Add the team file to a manifest's sources, without changing any other byte."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

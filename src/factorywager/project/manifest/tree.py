@@ -1,7 +1,5 @@
 """Parse one manifest into its values and the position of each key."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import lru_cache

@@ -3,8 +3,6 @@
 It describes the values after `kinds` has converted them: a port is a number, a list an array.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """The schema of a migration's journal: a record for each file and each value, and the journal's attachments."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Find the files that still contain a reference that a migration wrote for an entry."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from functools import partial

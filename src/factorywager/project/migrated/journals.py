@@ -1,7 +1,5 @@
 """Read the journals of migrations, including the fields that are stored as attachments."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ Read-only commands convert them in memory.  The first command that takes the loc
 so no migration is ever half converted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 

@@ -5,8 +5,6 @@ so that the hook can leave alone a variable that the user has changed since.  Th
 The state also holds the variables' previous values, encrypted with that key, for subshells started in the project.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from base64 import urlsafe_b64decode, urlsafe_b64encode

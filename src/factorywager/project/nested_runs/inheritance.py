@@ -7,8 +7,6 @@ The same goes for what an earlier step of a CI job has exported.  A later step m
 it reads the values again only if it selects another profile, or has the same profile, store and key.
 """
 
-from __future__ import annotations
-
 import os
 from collections import UserDict
 from collections.abc import Collection, Mapping, MutableMapping, Sequence

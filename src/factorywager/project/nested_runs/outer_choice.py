@@ -1,7 +1,5 @@
 """Load a program's project with the profiles and the store of the `fw run` that started it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """Claim, share and release services, and decide about a checkout that `owners` does not have on record."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

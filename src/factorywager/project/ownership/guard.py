@@ -4,8 +4,6 @@ A manifest names services in ``[project]`` and in its sources. `Session` and `Pr
 through a guard, so the same rules hold for every command and for the library.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final

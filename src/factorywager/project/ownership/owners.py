@@ -8,8 +8,6 @@ Each service has a record in ``owners/`` of the state directory. A checkout that
 its own ``.git`` (`guard.find_ownership`); all other cases are in `claims`.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Any, Final, Literal, TypeAlias
 

@@ -1,7 +1,5 @@
 """What makes two checkouts the same repository: a first commit or a remote that they have in common."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection

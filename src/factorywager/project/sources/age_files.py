@@ -1,7 +1,5 @@
 """Decrypt age files (https://age-encryption.org/v1) with the ``age`` program."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The values of many references at once: one request for each service of each store."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping
 

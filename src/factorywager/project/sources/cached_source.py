@@ -1,7 +1,5 @@
 """`CachedSource`: a source whose values stay in the store for a while, so that it is not asked at each run."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Sequence
 

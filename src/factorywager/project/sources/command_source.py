@@ -1,7 +1,5 @@
 """`CommandSource`: a program that prints one value; it runs only if the project is allowed to start programs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A variable whose line a main branch has replaced is read from that branch. `oper
 write goes to another version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from functools import cached_property

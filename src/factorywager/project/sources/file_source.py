@@ -1,7 +1,5 @@
 """`FileSource`: a file of values in the project, in any format that `migrate` reads; it is never written."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ That machine has already followed the references and asked the team file, the se
 may not be able to do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from factorywager.errors import FactoryWagerError

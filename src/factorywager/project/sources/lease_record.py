@@ -1,7 +1,5 @@
 """`LeaseRecord`: the lease that a source in the manifest describes. The `leases` add-on obtains it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple, TypeAlias
 

@@ -1,7 +1,5 @@
 """A source of short-lived credentials, which are created for one run of a program."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 

@@ -1,7 +1,5 @@
 """Open the OpenBao store of a source that sets its own address, path or credentials."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Search for many values at once, each along its own chain, asking each source as rarely as possible."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ If a source *does not have* a value, the search moves on to the next one in the 
 slow, denied, unreachable, damaged) might have the value, so it raises, or reports an error for that one value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Final, Protocol

@@ -1,7 +1,5 @@
 """`StoreSource`: read a project's variables from a store, with one lookup for each profile's service."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final

@@ -4,8 +4,6 @@ So somebody who cannot read it gets an error, and never a development value. Onl
 their environment, takes its place.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Whether this user has imported or set up a checkout. The start hooks get secrets nowhere else."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The settings that `fw integrate node` records in its hook, and whether a shell can use it."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

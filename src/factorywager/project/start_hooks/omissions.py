@@ -1,7 +1,5 @@
 """The values that a start hook's program goes without. Unless it is deployed, it still gets all the others."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ the environment, its site-packages, `fw`, and the checkouts. A checkout that con
 so that the hook still asks after a move, and `fw` can say what to do.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Tell whether an app of a monorepo loads its own dotenv file, so that it can go without the root's variable."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -3,8 +3,6 @@
 An example that is not committed proves nothing: it may be a fresh copy of the real file.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Mapping

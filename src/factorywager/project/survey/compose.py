@@ -1,7 +1,5 @@
 """Tell whether a file is a Compose file. `formats.compose` parses one."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

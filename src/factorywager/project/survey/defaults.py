@@ -4,8 +4,6 @@ A dotenv file is loaded late and loses to such a default, while a variable that 
 without a condition wins in both cases, unless a script then loads the file over it; see `placeholders`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """`Survey` is the one walk through a project's folders. `read_text` and `read_json` read a file that it has found."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import deque

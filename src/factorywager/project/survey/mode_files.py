@@ -4,8 +4,6 @@
 wrong yes costs only a reference where a comment would do, so any mention of the file counts.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence

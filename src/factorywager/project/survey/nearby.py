@@ -3,8 +3,6 @@
 The import records what it finds. These short searches protect tests from a default or a file that was added later.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

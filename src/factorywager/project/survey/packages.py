@@ -1,7 +1,5 @@
 """What a package.json, or the list of dependencies of another language, declares. A damaged file declares nothing."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

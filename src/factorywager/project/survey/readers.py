@@ -1,7 +1,5 @@
 """Find the programs that load a project's dotenv files, and whatever else uses them."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

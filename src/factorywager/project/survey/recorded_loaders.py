@@ -3,8 +3,6 @@
 Up to 1.8.5, some tools were recorded under the name of a similar loader. The files nearby tell which one is meant.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Find the loaders that a manifest still records, although the project has stopped using them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from itertools import islice

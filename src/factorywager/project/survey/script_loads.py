@@ -4,8 +4,6 @@ The manifest's ``loaders`` do not say which file a script loads, and have no nam
 evaluated: a line counts wherever it stands.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Read the configuration of a Serverless service, as far as serverless-dotenv-plugin depends on it."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

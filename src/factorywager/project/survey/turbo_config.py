@@ -4,8 +4,6 @@ A task that hashes such a file no longer notices a new value, so it has to hash 
 version 2.9, strict mode also drops the variables of the references, unless `PASSED_PATTERN` is listed.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Mapping

@@ -1,7 +1,5 @@
 """Find the variables that the programs of a directory read, and compare them with its manifest."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Ask `TeamCheckout` through the middleware. Each function takes the operations on a team store."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar, cast
 

@@ -4,8 +4,6 @@ The current version's line has only its number, because a keyring changes its ti
 one's has its time too, because a rename or `fw protect` changes the numbers.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

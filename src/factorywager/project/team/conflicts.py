@@ -1,7 +1,5 @@
 """Describe a merge conflict in the team file. Every command uses these words, for every member."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, TypeVar
 

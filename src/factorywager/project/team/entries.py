@@ -1,7 +1,5 @@
 """Which of the team's entries a variable reads, according to the manifest, and which ones the team has."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from contextlib import suppress
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Connect a project to the team file beside it, and find variables in that file."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Container, Iterable
 from typing import TYPE_CHECKING, Final

@@ -5,8 +5,6 @@ it also works for a protected entry.  It is a cache: without it, `TeamCopies` co
 goes by its last run.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -8,8 +8,6 @@ A record holds only the modification time and the line's ID that the team's entr
 cache: without it, the push reports a conflict, and starts warn.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Recognize a key that was added to a restricted profile, and not to the team."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, cast
 
 from factorywager.errors import FactoryWagerError

@@ -1,7 +1,5 @@
 """Find the ``fw://`` references that lead to an outdated copy of the team's value, which replaces it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from typing import TYPE_CHECKING

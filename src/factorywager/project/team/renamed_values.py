@@ -4,8 +4,6 @@ All worktrees and branches share the user's store, but each has its own team fil
 would get the team's value, or none. So a rename leaves a record with the new name.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from typing import TYPE_CHECKING

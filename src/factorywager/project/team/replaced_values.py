@@ -1,7 +1,5 @@
 """`ReplacedValues`: finds the variables whose value the team has replaced, whichever source it comes from."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Whether the team has the user's values, for a folder and the apps below it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from factorywager.stores.team.file import STORE

@@ -3,8 +3,6 @@
 `fw team push`, `fw store sync` and the library's `Sync` ask `find_withheld`. For a host, see `addons/push/plan.py`.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Literal, NamedTuple

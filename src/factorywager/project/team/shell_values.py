@@ -1,7 +1,5 @@
 """Keep a stray shell variable from replacing the team's value, where a copy in the user's store would win over it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -6,8 +6,6 @@ A local proxy, the broker, inserts the real values into the requests that you al
 Put options before COMMAND; everything after it is passed to the agent. The exit status is the agent's own.
 """
 
-from __future__ import annotations
-
 from factorywager.cli.options import flag, repeated
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session

@@ -1,7 +1,5 @@
 """The types of the ``--json`` output of `inject`, `export --all` and `hook`."""
 
-from __future__ import annotations
-
 from typing import Annotated, NotRequired, TypedDict
 
 from factorywager.cli.schemas import DryRun, Schema

@@ -1,7 +1,5 @@
 """`export --all`: every entry of the store, and the current project's other secrets, for another password manager."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -1,7 +1,5 @@
 """Write the file of `fw export --output`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError

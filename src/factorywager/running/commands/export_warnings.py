@@ -1,7 +1,5 @@
 """What `export` says about values that are not the profile's, or may not reach a server's app."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 

@@ -12,8 +12,6 @@ With a profile such as `production`, development's secrets count as missing. To 
 `--profile default,production`.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from contextlib import suppress

@@ -4,8 +4,6 @@
 using `pass`. If some secrets cannot be exported, they are listed and the exit status is 22.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import option

@@ -1,7 +1,5 @@
 """Files of variables, for containers, build systems and programs."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -6,8 +6,6 @@ r"""``.env`` files.  Their readers agree on most values, and no form fits all of
 - Only python-dotenv has an escape within single quotes; only shells and systemd have one outside of quotes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

@@ -5,8 +5,6 @@ that names its variable. A name that the reader reserves is skipped with a warni
 parse correctly also gets a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 from factorywager.errors import ArgumentValueError

@@ -8,8 +8,6 @@ The shell saves each overwritten value in an unexported variable. A subshell sta
 inherit that, so it gets the previous value from `fw` (`ShellHook.restore`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 

@@ -3,8 +3,6 @@
 An entry that the importing program would reject or alter is reported, with the reason.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence

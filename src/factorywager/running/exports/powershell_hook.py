@@ -1,7 +1,5 @@
 """The hook's script for PowerShell 7 and Windows PowerShell 5.1."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.model.powershell import REMOVE_ALIAS

@@ -1,7 +1,5 @@
 """All output formats of `fw export` for variables, by name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final

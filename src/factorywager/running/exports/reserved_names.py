@@ -4,8 +4,6 @@ A shell that fails on such a name skips the rest of the script, and a root zsh s
 The tests check these lists against each real shell.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Final
 

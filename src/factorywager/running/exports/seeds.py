@@ -1,7 +1,5 @@
 """`find_seed`: the seed of one-time codes in an exported secret, for the TOTP field of another password manager."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

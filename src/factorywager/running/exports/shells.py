@@ -1,7 +1,5 @@
 """Shell code that sets variables.  Nothing in a value is expanded, whatever it holds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

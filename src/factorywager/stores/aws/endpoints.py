@@ -4,8 +4,6 @@ The precedence follows the SDK reference guide ("Service-specific endpoints"): t
 variable, the profile's section for the service, then the profile itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """The `fw doctor` checks for an AWS service."""
 
-from __future__ import annotations
-
 import os
 
 from factorywager.errors import FactoryWagerError

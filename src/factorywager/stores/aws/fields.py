@@ -1,7 +1,5 @@
 """`JsonFields`: the keys of a secret in Secrets Manager whose value is a JSON object, as the console creates it."""
 
-from __future__ import annotations
-
 import json
 from itertools import count
 

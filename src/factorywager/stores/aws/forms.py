@@ -1,7 +1,5 @@
 """`FormClient`: a client for IAM and STS, which take form-encoded requests and respond with XML."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

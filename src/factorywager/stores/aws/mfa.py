@@ -4,8 +4,6 @@ Sessions are cached in the user's own store (the keyring or the vault), never in
 blocks, as botocore does, so flows call it through `Work`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

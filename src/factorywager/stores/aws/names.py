@@ -5,8 +5,6 @@ slash in an entry's name, is escaped as ``=XX``. A ``=`` is escaped only before 
 other tools keep their names. AWS's own services also use ``!``, as in ``rds!db-…``.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ Names may contain ASCII letters, digits, ``_.-`` and slashes between levels, and
 (API reference, PutParameter). Other UTF-8 bytes are escaped as ``-_XX…_``.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Parse and classify the responses of AWS's JSON services."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -3,8 +3,6 @@
 Every request here is idempotent, or the resulting state shows whether it was applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

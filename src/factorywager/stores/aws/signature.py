@@ -3,8 +3,6 @@
 botocore can do this too, but importing it takes longer than reading a secret.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 from collections.abc import Iterable, Mapping

@@ -4,8 +4,6 @@ The value is the output of ``aws configure export-credentials`` or ``aws sts``, 
 ~/.aws/credentials.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """`AzureIdentity`: the login to a vault, and its address."""
 
-from __future__ import annotations
-
 import os
 
 from factorywager.errors import UnavailableError

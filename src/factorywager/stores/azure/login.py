@@ -1,7 +1,5 @@
 """`AzureLogin`: gets a token for any Azure resource, as the environment's service principal or through ``az``."""
 
-from __future__ import annotations
-
 import os
 import re
 import time

@@ -5,8 +5,6 @@ consists of a readable part and a hash, and two tags hold the exact service and 
 in the service ``/`` under their own names.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Parse Azure Key Vault's responses and translate its errors."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -13,8 +13,6 @@ Each table in ``stores.toml`` defines a store of that name::
 ``{entry}`` is the program's name for an entry: ``entry = "{service}/{name}"`` unless the table sets another form.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Providers for the stores that the user defines in ``stores.toml``, in FactoryWager's configuration directory."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Any, Final
 

@@ -1,7 +1,5 @@
 """`CommandStore`: runs a password manager's own command for every entry; `ListingStore`: one that can list them too."""
 
-from __future__ import annotations
-
 import builtins
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`ConjurIdentity`: the server and the login, from the variables that Conjur's own clients read."""
 
-from __future__ import annotations
-
 import base64
 import os
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ The name part never contains a slash, so each variable maps to one entry. Variab
 service ``/``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.model import Ref

@@ -1,7 +1,5 @@
 """`ConjurStore`: entries that are variables of CyberArk Conjur."""
 
-from __future__ import annotations
-
 import builtins
 import json
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Parse Conjur's responses and translate its errors."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.errors import AccessDeniedError, AuthenticationError, TooLongError

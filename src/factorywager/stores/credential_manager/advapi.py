@@ -4,8 +4,6 @@ They cover only the wide-character functions and generic credentials, and pass b
 pywin32 and pywin32-ctypes take text and write UTF-16, which Bun cannot read.
 """
 
-from __future__ import annotations
-
 import ctypes
 import functools
 import sys

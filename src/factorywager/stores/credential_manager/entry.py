@@ -1,7 +1,5 @@
 """Convert between secrets and Windows credentials, and reject credentials that belong to something else."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ConflictError, CorruptError, TooLongError

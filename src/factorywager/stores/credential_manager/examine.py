@@ -1,7 +1,5 @@
 """The `fw doctor` checks for Windows Credential Manager."""
 
-from __future__ import annotations
-
 import ctypes
 
 from factorywager.errors import FactoryWagerError

@@ -15,8 +15,6 @@ Sources: python-keyring 25 (``backends/Windows.py``), keytar 7.10 and keyring-rs
 go-keyring's ``keyring_windows.go``.
 """
 
-from __future__ import annotations
-
 from factorywager.errors import CorruptError
 from factorywager.model import Foreign, Ref, Secret
 from factorywager.model.ref import is_encodable

@@ -1,7 +1,5 @@
 """`CredentialManagerStore`: entries in Windows Credential Manager, exactly as Bun writes them (semantics §2)."""
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """`DopplerIdentity`: the token and the config, from the variables that Doppler's own command line reads."""
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

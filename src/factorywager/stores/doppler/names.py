@@ -5,8 +5,6 @@ of other services are stored as ``SERVICE___NAME``, with the service in uppercas
 hexadecimal, between ``__`` and ``X``.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """`DopplerStore`: entries in a config of Doppler."""
 
-from __future__ import annotations
-
 import builtins
 import hashlib
 import hmac

@@ -4,8 +4,6 @@ The forwarded store replaces it for the user's secrets only. FactoryWager's own 
 that this machine already has, stay in this machine's store.
 """
 
-from __future__ import annotations
-
 import os
 
 from factorywager.model.settings import FORWARDED_STORE, STORE, Settings

@@ -11,8 +11,6 @@ Every message has ``version``. The requests and their responses are::
 the three does not exist. Any request may get ``{"error": TEXT}`` instead.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """`ForwardedStore`: reads the secrets that another machine serves on a Unix socket, and keeps none of them."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

@@ -1,7 +1,5 @@
 """`GoogleIdentity`: the credentials and the project for Secret Manager requests."""
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

@@ -5,8 +5,6 @@ escaped as ``-_XX…_``, and ``--`` separates the service from the name. Secrets
 service ``/`` under their own names.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

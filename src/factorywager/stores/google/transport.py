@@ -3,8 +3,6 @@
 google-auth's own transports would need `requests`, or urllib3 and `packaging`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

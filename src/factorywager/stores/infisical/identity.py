@@ -1,7 +1,5 @@
 """`InfisicalIdentity`: the login and the folder, from the variables that Infisical's own command line reads."""
 
-from __future__ import annotations
-
 import json
 import os
 from typing import Final

@@ -3,8 +3,6 @@
 It uses API version 4, and falls back to the deprecated version 3 (`deprecated-secret-router.ts`) on older servers.
 """
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Container, Mapping, Sequence
 from typing import Any, Final, Literal

@@ -1,7 +1,5 @@
 """Parse Infisical's responses and translate its errors."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

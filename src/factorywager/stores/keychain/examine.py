@@ -1,7 +1,5 @@
 """The `fw doctor` checks for the Keychain and for this Python's code signature."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from ctypes import byref, c_int64, c_void_p
 from typing import Final, NamedTuple

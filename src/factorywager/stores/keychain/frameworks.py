@@ -4,8 +4,6 @@ Source of the types: Apple's headers CFBase.h, CFString.h, CFData.h, CFDictionar
 SecKeychain.h, SecCode.h.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 from ctypes import POINTER, c_char_p, c_double, c_int32, c_long, c_ubyte, c_uint16, c_uint32, c_ulong, c_void_p

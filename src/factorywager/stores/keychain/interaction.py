@@ -5,8 +5,6 @@ a single query (``kSecUseAuthenticationUI``) affects the data protection keychai
 non-interactive calls never overlap, and the setting is restored when the last non-interactive call ends.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager

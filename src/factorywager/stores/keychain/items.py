@@ -9,8 +9,6 @@ counts.
 first match only (Apple's Security-61901, ``SecItem.cpp``).  So changes go through the keychains one by one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ctypes import byref, c_uint32, c_void_p
 from typing import TYPE_CHECKING, Final

@@ -2,8 +2,6 @@
 zeroed first.
 """
 
-from __future__ import annotations
-
 import ctypes
 from collections.abc import Mapping, Sequence
 from ctypes import c_char, c_long, c_uint32, c_void_p

@@ -1,7 +1,5 @@
 """`KeychainStore`: entries in the macOS Keychain, exactly as Bun writes them (semantics §2)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, TypeVar
 

@@ -3,8 +3,6 @@
 kubectl finds the cluster and supports every authentication method. Its input and output go through pipes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ Object names follow the rules for host names (RFC 1123), and keys may contain le
 name is encoded in base32 with the prefix ``fw-``.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from typing import Final

@@ -1,7 +1,5 @@
 """Translate kubectl's failures. The cluster's own messages are omitted, because they may quote the request."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

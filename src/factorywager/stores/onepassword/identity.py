@@ -1,7 +1,5 @@
 """`OnePasswordIdentity`: reads the Connect server's URL, token and vault from the standard ``OP_*`` variables."""
 
-from __future__ import annotations
-
 import os
 
 from factorywager.errors import UnavailableError

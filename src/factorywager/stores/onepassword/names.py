@@ -4,8 +4,6 @@ The title is ``SERVICE/NAME``, with both parts percent-encoded so that the separ
 other titles appear in the service ``/`` under their titles.
 """
 
-from __future__ import annotations
-
 from typing import Final
 from urllib.parse import quote, unquote
 

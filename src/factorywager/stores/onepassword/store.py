@@ -1,7 +1,5 @@
 """`OnePasswordStore`: entries in a vault of 1Password, through its Connect server."""
 
-from __future__ import annotations
-
 import builtins
 import json
 from collections.abc import Mapping

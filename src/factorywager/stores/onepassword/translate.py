@@ -1,7 +1,5 @@
 """Parse a Connect server's responses, translate its errors, and find the field that holds an item's secret."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@
 certificate is always verified.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """`AnyVersionStore`: the store for a mount whose KV version the user has not specified."""
 
-from __future__ import annotations
-
 import builtins
 
 from factorywager.flow import Flow

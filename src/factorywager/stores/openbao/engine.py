@@ -1,7 +1,5 @@
 """`OpenBaoEngine`: the common part of the stores for both versions of the KV engine."""
 
-from __future__ import annotations
-
 import builtins
 import json
 import os

@@ -1,7 +1,5 @@
 """`OpenBaoIdentity`: provides the token for each request, either the user's own or one from a login."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from math import inf

@@ -1,7 +1,5 @@
 """`OpenBaoLocation`: a parsed store address, ``openbao://HOST[:PORT][,HOST[:PORT]…][/MOUNT]``."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

@@ -4,8 +4,6 @@ Slashes in a service separate folders. A slash in a name, ``%``, and unprintable
 percent-encoded.
 """
 
-from __future__ import annotations
-
 from typing import Final
 from urllib.parse import quote, unquote
 

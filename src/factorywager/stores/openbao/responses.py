@@ -5,8 +5,6 @@ replicated the latest version, and returns 307 or 500 during an election. A writ
 applied.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping, Sequence

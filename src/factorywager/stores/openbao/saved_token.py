@@ -1,7 +1,5 @@
 """`find_saved_token`: the token that ``vault login`` or ``bao login`` has saved, in a token helper or in a file."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

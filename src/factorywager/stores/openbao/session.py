@@ -7,8 +7,6 @@
   a server that the user has listed, because the token is sent along.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from typing import Final

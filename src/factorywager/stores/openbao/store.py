@@ -4,8 +4,6 @@ An entry ``SERVICE/NAME`` is what ``bao kv get MOUNT/SERVICE/NAME`` shows; its v
 write names the version that it replaces, so other fields stay, and no change is lost.
 """
 
-from __future__ import annotations
-
 import builtins
 import json
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Translate a server's error responses. Its own messages are omitted, because they may quote the request."""
 
-from __future__ import annotations
-
 from factorywager.errors import (
     AccessDeniedError,
     ConflictError,

@@ -1,7 +1,5 @@
 """`UnversionedStore`: entries in a version 1 KV engine, which has neither history nor conditional writes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 A wrapping token can be used only once, so its content is cached for the life of the process and shared by all stores.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Final

@@ -1,7 +1,5 @@
 """Bulk operations on a service's entries. A read takes one round trip if the item paths are known, and a delete two."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from factorywager.errors import AmbiguousError, CorruptError, StoreError

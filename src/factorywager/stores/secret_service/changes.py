@@ -3,8 +3,6 @@
 Reading a cached value therefore never touches a socket, in either blocking or asyncio programs.
 """
 
-from __future__ import annotations
-
 import weakref
 from functools import partial
 from itertools import count

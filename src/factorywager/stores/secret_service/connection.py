@@ -3,8 +3,6 @@
 The pool has one connection for all threads and one for each asyncio loop. The state machine is in ``states.py``.
 """
 
-from __future__ import annotations
-
 import os
 from _weakref import ref
 from _weakrefset import WeakSet  # see `flow.forks`

@@ -4,8 +4,6 @@ The default collection can change: in KeePassXC, it is the active tab. A replace
 collection would then be read again. A different value there stays, because no history would keep it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from factorywager.errors import InteractionNotAllowedError, LockedError

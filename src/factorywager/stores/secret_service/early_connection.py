@@ -3,8 +3,6 @@
 The key exchange is most of the time of a read. The session is this worker's alone, and ends with it.
 """
 
-from __future__ import annotations
-
 import os
 import select
 from collections.abc import Mapping

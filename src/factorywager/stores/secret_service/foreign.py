@@ -17,8 +17,6 @@ Sources: python-keyring 25, keytar 7.10 and keyring-rs 4 when run, go-keyring's 
 Items in any other form are never listed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final

@@ -11,8 +11,6 @@ has changed.  From then on, the process hears of changes on its own connection (
 GNOME Keyring reloads a replaced file without a signal, so the metadata of its files must be unchanged too.
 """
 
-from __future__ import annotations
-
 import marshal
 import os
 import socket

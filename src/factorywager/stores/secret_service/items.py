@@ -1,7 +1,5 @@
 """Find the keyring items that hold a secret, choose among duplicates, and read their values."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Source: KDE/kwallet 5.103 (``kwalletd.cpp``) and 6.14 to 6.29 (``ksecretd.cpp``)
 this interface.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from contextlib import suppress

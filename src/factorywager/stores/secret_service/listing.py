@@ -1,7 +1,5 @@
 """Listing the entries of a service: all of them with their dates, or only those whose names match."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ Source: Secret Service API draft (freedesktop.org), and libsecret's schema conve
 (``xdg:schema``).  ``system/bus`` sends the messages.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache

@@ -5,8 +5,6 @@ in a value makes the file unreadable, so at the next start the whole collection 
 entries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from mmap import ACCESS_READ, mmap
 from typing import Final

@@ -6,8 +6,6 @@ path that is still cached at that point still belongs to the same entry. `states
 states.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Collection, Iterable, Mapping, Sequence
 

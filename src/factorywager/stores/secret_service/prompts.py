@@ -1,7 +1,5 @@
 """`DaemonPrompts`: shows the keyring daemon's dialogs one at a time, following `states.PROMPT_TRANSITIONS`."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

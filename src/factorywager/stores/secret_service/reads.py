@@ -5,8 +5,6 @@ among threads, those that arrive during the previous call. Two readers of one it
 already been sent: that reply may predate a change that the second reader knows about.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING, Any
 

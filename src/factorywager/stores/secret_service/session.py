@@ -7,8 +7,6 @@ With such a session only ciphertext passes through sockets and D-Bus buffers; th
 decrypted into is the first place that holds it in the clear.
 """
 
-from __future__ import annotations
-
 import os
 from functools import cached_property
 from typing import TYPE_CHECKING, Final

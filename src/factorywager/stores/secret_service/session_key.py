@@ -1,7 +1,5 @@
 """`SessionKey`: encrypts and decrypts the secrets of a session; ``session.py`` has the agreement on the key."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection
 from itertools import chain

@@ -19,8 +19,6 @@
 This package follows these tables and keeps no other state. The tests in ``test_states.py`` walk them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, Literal, TypeAlias
 

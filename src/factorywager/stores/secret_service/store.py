@@ -1,7 +1,5 @@
 """`SecretServiceStore`: entries in GNOME Keyring, KWallet or KeePassXC, exactly as Bun writes them (semantics §2)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar
 

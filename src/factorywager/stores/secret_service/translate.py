@@ -4,8 +4,6 @@ Source: Secret Service API draft, "Errors"; D-Bus Specification, "Error names"; 
 run.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.errors import (

@@ -1,7 +1,5 @@
 """`ItemWatch`: turns the keyring daemon's D-Bus signals into `Change` events."""
 
-from __future__ import annotations
-
 from factorywager.errors import UnavailableError
 from factorywager.flow import Deadline, Flow
 from factorywager.model import Change, ChangeKind, Ref

@@ -1,7 +1,5 @@
 """Encrypt a value, and build the D-Bus calls that store it. `messages` has all other calls."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Final
 

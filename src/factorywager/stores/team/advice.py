@@ -1,7 +1,5 @@
 """Tell a user whose checkout lacks a change that they have used how to go on."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """`BranchStore`: a team's files as a main branch has them, read from git under the same checks as the checkout's."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING, TypeVar

@@ -1,7 +1,5 @@
 """Note exposed values in the team file, so that teammates and new clones list the same secrets to rotate."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Set
 

@@ -1,7 +1,5 @@
 """Read a team file's versions on other branches and in git's history. Outside a repository, there are none."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence

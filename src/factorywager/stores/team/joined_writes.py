@@ -1,7 +1,5 @@
 """Replace a team file once for the changes of all flows in a `run_joined`, such as those of a workspace's apps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from copy import copy
 from typing import TYPE_CHECKING, Any, Generic, TypeVar

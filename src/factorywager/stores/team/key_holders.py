@@ -1,7 +1,5 @@
 """Find who was given a file's current key, and is not among its members. Only a new key ends their access."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.flow import Flow

@@ -1,7 +1,5 @@
 """Find the last value of an entry that a main branch has deleted or renamed, and that older code still reads."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from hmac import compare_digest

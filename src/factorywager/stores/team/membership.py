@@ -1,7 +1,5 @@
 """Add a member to one team file, or remove one and replace the file's key. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence, Set
 
 from factorywager.errors import ArgumentValueError, ConflictError, NotFoundError

@@ -1,7 +1,5 @@
 """Recognize a file into which git has merged two teams that were created apart, and keep the first of them. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Find the keys and lines of which the user has seen newer ones than this checkout has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """`OwnKeys`: finds this user's team identity, in their own store or in a file."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING

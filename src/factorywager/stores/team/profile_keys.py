@@ -4,8 +4,6 @@ Each is a note under the main file's current key. A removed member holds a profi
 and so could forge a mark in that file, but cannot pass for a profile key here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 

@@ -4,8 +4,6 @@ A restricted profile's entries are in ``factorywager.PROFILE.team``, an ordinary
 main file has a marker for it. Both files keep such notes as tombstones, which older releases preserve and do not show.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

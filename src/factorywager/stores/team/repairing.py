@@ -1,7 +1,5 @@
 """Choose the lines of a repaired team file. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from .file import LineNames, TeamFileContents, TeamLine, has_line, is_separator_row, is_successor, parse_line_names

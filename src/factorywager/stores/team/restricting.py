@@ -4,8 +4,6 @@ The new file is written first, and is complete. From then on it holds the profil
 yet. So an interruption loses nothing, and running the command again finishes the move.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

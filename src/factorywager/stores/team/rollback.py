@@ -4,8 +4,6 @@ The lines' IDs are not encrypted, so a branch's file is opened only if it claims
 once that line is authenticated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final

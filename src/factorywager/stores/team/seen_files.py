@@ -3,8 +3,6 @@
 They are in ``team-seen/IDENTITY/``. A user who cannot write there can still read a team file, but not change it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Describe a team: its members, its restricted profiles, and the entries that need attention."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence, Set
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 Such a record is named after the file's path as it was typed, and holds the key that the user last wrote with.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

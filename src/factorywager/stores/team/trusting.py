@@ -1,7 +1,5 @@
 """Compare a checkout's team files with the record of what the user has seen, and reset the record to them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple

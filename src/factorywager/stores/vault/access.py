@@ -1,7 +1,5 @@
 """`VaultAccess`: opens the vault on first use and after a rekey or a fork, and serializes access between threads."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress

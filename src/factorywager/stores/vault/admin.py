@@ -1,7 +1,5 @@
 """`VaultAdmin`: administrative operations on the vault: create, inspect, unlock, lock, rekey and repair."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """`DryRunVaultAdmin`: dry runs of vault changes, which raise the same errors as the real ones."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

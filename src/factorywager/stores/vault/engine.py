@@ -3,8 +3,6 @@
 SQLite with SQLite3 Multiple Ciphers; why these settings: docs/adr/0002-vault-engine.md.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The `fw doctor` checks for the vault."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import CorruptError, FactoryWagerError, LockedError

@@ -1,7 +1,5 @@
 """`FullVaultEntries`: reads and writes the vault's entries together with their dates and all their versions."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from typing import IO, Any, Final, NamedTuple

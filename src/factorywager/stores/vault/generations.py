@@ -4,8 +4,6 @@ Each time, a single call on one thread builds the database, commits, and cleans 
 gives up (a canceled task, Ctrl-C) can neither commit later nor remove what was committed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING

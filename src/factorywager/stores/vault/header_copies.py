@@ -10,8 +10,6 @@
 A vault from an earlier release gets its copy on its next write. Using the copy also restores the original.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

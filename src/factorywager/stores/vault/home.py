@@ -12,8 +12,6 @@ A new generation is complete on disk before its header replaces ``vault.header``
 removed only after that.  A process that is killed at any point leaves one of the two as the current one.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from typing import TypeAlias

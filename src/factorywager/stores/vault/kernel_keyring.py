@@ -9,8 +9,6 @@ The key is created in the thread's keyring, which ends with the thread, and is l
 timeout is set. So a killed process cannot leave a key that never expires.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

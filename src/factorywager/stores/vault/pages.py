@@ -8,8 +8,6 @@ Sources: SQLite's file format (https://sqlite.org/fileformat2.html), RFC 8439, a
 Multiple Ciphers: a page ends with a 16-byte nonce and a 16-byte tag.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 

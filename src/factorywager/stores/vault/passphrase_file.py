@@ -1,7 +1,5 @@
 """Read a passphrase from a file, and list the other Unicode forms in which a system may have encoded it."""
 
-from __future__ import annotations
-
 import errno
 
 from factorywager.errors import ArgumentValueError

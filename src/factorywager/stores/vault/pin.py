@@ -7,8 +7,6 @@ Only something outside that directory can reveal this: a setting, and a marker t
 that has never matched them still opens, with a warning.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 

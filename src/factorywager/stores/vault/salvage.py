@@ -1,7 +1,5 @@
 """Repair the damaged pages of a vault's database, or recover the rows that are still readable."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple

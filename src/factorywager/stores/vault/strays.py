@@ -4,8 +4,6 @@ An interrupted rekey leaves the previous database behind. File sync tools add ot
 that was changed on two machines, or a vault created on another machine. These may hold the only copy of a secret.
 """
 
-from __future__ import annotations
-
 import os
 
 from factorywager.errors import ConflictError

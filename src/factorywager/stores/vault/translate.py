@@ -1,7 +1,5 @@
 """Translate SQLite and file system errors to `StoreError`, so that the vault never raises them directly."""
 
-from __future__ import annotations
-
 import errno
 import os
 

@@ -18,8 +18,6 @@ HKDF-SHA256 (RFC 5869) derives two keys from one 32-byte master key.  The engine
 memory; an attacker who finds it there still cannot open the values.
 """
 
-from __future__ import annotations
-
 import os
 from enum import StrEnum
 

@@ -4,8 +4,6 @@ Grammar: D-Bus Specification, "Server Addresses".  A value's bytes may be percen
 need not be UTF-8.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

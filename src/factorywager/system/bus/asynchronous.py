@@ -1,7 +1,5 @@
 """`AsyncBus`: the session bus for one asyncio loop, reading and writing its socket without a thread."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

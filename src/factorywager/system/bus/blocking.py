@@ -1,7 +1,5 @@
 """`BlockingBus`: a D-Bus session connection for threads. The first waiting thread reads for all of them."""
 
-from __future__ import annotations
-
 import contextlib
 import select
 import threading

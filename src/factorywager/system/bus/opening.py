@@ -3,8 +3,6 @@
 Source: D-Bus Specification 0.43, "Authentication Protocol" (EXTERNAL).
 """
 
-from __future__ import annotations
-
 import _socket
 import errno
 import os

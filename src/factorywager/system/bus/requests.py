@@ -1,7 +1,5 @@
 """Flow requests for the session bus: `ConnectBus`, `BusCall`, `WaitForSignal` and `CURRENT_LOOP`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 

@@ -1,7 +1,5 @@
 """`ValueFingerprint`: recognizes a value on the clipboard without keeping it."""
 
-from __future__ import annotations
-
 import os
 from hashlib import blake2b
 from hmac import compare_digest

@@ -5,8 +5,6 @@ eight-byte length. On standard output it confirms the copy, or gives the reason 
 a keyed hash of the value, unless it has to serve the value itself (Wayland).
 """
 
-from __future__ import annotations
-
 import math
 import os
 import sys

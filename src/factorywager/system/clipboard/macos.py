@@ -4,8 +4,6 @@ Sources: AppKit's NSPasteboard.h and NSPasteboardItem.h, Foundation's NSString.h
 for the marker that clipboard managers look for.
 """
 
-from __future__ import annotations
-
 import ctypes
 import time
 from collections.abc import Iterator

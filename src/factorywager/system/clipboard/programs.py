@@ -3,8 +3,6 @@
 Sources: xclip(1), xsel(1), termux-clipboard-set of Termux:API, System.Windows.Forms.Clipboard of .NET.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Mapping, Sequence

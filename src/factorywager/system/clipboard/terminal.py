@@ -6,8 +6,6 @@ tmux drops the sequence by default, so its `load-buffer` command is used. GNU sc
 Sources: xterm's ctlseqs.ms, "Manipulate Selection Data"; tmux(1); the limit of screen's strings in its ansi.c.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import time

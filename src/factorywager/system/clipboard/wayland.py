@@ -5,8 +5,6 @@ Sources: the Wayland protocol's "Wire Format" and wayland.xml; ext-data-control-
 those of wlr-data-control-unstable-v1.xml; Klipper's x-kde-passwordManagerHint, which other clipboard managers heed too.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import socket

@@ -3,8 +3,6 @@
 Source: Microsoft's pages "Clipboard Functions" and "Clipboard Formats" (Cloud Clipboard and Clipboard History Formats).
 """
 
-from __future__ import annotations
-
 import ctypes
 import sys
 import time

@@ -1,7 +1,5 @@
 """The TLS options that psql and mysql take from the environment and from the user's files."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping
 from typing import Final

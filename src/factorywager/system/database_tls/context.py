@@ -1,7 +1,5 @@
 """`create_tls_context`: an `ssl.SSLContext` that enforces a `TlsPolicy`."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Iterator

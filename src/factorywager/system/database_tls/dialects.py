@@ -1,7 +1,5 @@
 """`Dialect`: which client a connection string was written for, since clients interpret TLS options differently."""
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from factorywager.errors import ArgumentValueError

@@ -5,8 +5,6 @@ contradict each other, the stricter one wins.  An option that looks like TLS and
 could send a password to a server that the user's own client rejects.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping

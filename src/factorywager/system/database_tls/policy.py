@@ -1,7 +1,5 @@
 """`TlsPolicy`: what a database server must prove before it gets a password."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import NamedTuple
 

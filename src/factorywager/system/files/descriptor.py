@@ -1,7 +1,5 @@
 """Low-level file descriptor helpers: open flags, reads with a deadline, and ``OSError`` translation."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

@@ -5,8 +5,6 @@ atomically (renameat2(2)), and the displaced file is checked. If it does not hav
 has changed it, and the two are swapped back. A draft never holds a value that the file did not.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

@@ -1,7 +1,5 @@
 """Replace hard-linked files with independent copies, on Linux."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

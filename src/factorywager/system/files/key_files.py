@@ -1,7 +1,5 @@
 """Read a key or a passphrase from the private file or the pipe (``<(…)``) that a user names."""
 
-from __future__ import annotations
-
 import os
 import stat
 from typing import Final

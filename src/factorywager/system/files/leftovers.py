@@ -1,7 +1,5 @@
 """Delete the plaintext that a killed writer has left in one of the temporary files of `writing`."""
 
-from __future__ import annotations
-
 import os
 import re
 import stat

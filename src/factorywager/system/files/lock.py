@@ -1,7 +1,5 @@
 """`FileLock`: an exclusive lock between processes. The system releases it if its holder dies."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -1,7 +1,5 @@
 """Detect file systems that ignore permissions, such as a Windows drive in WSL, where chmod(2) has no effect."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

@@ -1,7 +1,5 @@
 """Private files: no other user may read or write them, from the moment they exist."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

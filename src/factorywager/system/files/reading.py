@@ -1,7 +1,5 @@
 """Read files safely: those that the user named, those found by a search, and those that must be trusted."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

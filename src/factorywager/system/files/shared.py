@@ -1,7 +1,5 @@
 """`SharedFile`: a file that several processes keep open, and write while holding a common lock."""
 
-from __future__ import annotations
-
 import os
 
 from .descriptor import DEFAULT_FILE_ERRORS, LOCK_FILE_FLAGS, FileErrors, flush_file, read_at, write_at

@@ -1,7 +1,5 @@
 """Files whose modification times tell the shell hooks that a store has changed."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from typing import Final

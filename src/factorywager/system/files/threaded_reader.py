@@ -1,7 +1,5 @@
 """`ThreadedReader`: reads with a timeout on Windows, where select() works only on sockets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from typing import Final

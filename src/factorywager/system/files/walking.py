@@ -1,7 +1,5 @@
 """Walk a directory tree without following links."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 

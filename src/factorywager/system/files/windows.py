@@ -1,7 +1,5 @@
 """Windows file helpers: copy a file's ACL and attributes, and replace or remove a read-only file."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import stat

@@ -1,7 +1,5 @@
 """Files and folders on Windows whose access list names only the current user, from the moment they exist."""
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

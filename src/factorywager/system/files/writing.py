@@ -5,8 +5,6 @@ whole new one. On Linux the temporary file is *unnamed* (``O_TMPFILE``) until it
 killed while it writes leaves nothing behind. Each function's ``errors`` translates an `OSError` for the user.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

@@ -3,8 +3,6 @@
 The program keeps our caller's descriptors, signal mask and process group.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

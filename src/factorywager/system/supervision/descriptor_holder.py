@@ -5,8 +5,6 @@ ptrace(2), "Ptrace access mode checking"). A dumpable fork would also expose its
 new interpreter that does not get our environment. It never reads the files.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

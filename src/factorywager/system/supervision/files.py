@@ -5,8 +5,6 @@ It is sealed, so that it cannot be changed. A *folder* is on a tmpfs or a `ram_d
 after we exit. If that process is killed too, the next one that makes a folder on the tmpfs removes it.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import stat

@@ -5,8 +5,6 @@ there, and the reader has the old one to itself. That can take milliseconds on a
 the path in the meantime shares the previous reader's data.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import signal

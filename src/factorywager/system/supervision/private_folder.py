@@ -1,7 +1,5 @@
 """`open_private_folder`: a folder for secret files, in memory or, if the user agrees, on disk."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING, Protocol
 

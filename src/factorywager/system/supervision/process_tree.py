@@ -5,8 +5,6 @@ processes are found by their parents and, once those have exited, by a mark that
 new session, as daemons and browsers do, no longer counts as part of the command; Ctrl-C does not reach it either.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

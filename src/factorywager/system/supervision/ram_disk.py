@@ -5,8 +5,6 @@ The commands are those of gopass (``pkg/tempfile/mount_darwin.go``), whose users
 """
 
 # pathlib imports too much for a process that may import nothing
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Sequence

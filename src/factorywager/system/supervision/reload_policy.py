@@ -1,7 +1,5 @@
 """`ReloadPolicy`: what a supervisor needs to know about `run --watch`."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 

@@ -10,8 +10,6 @@ ourselves, because the sandbox takes our signals as meant for the program alone.
 It also kills the program if we are killed, which only Linux can do natively (prctl(2), PR_SET_PDEATHSIG).
 """
 
-from __future__ import annotations
-
 import os
 import select
 import signal

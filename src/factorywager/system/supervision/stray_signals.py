@@ -5,8 +5,6 @@ a thread behind: a stalled DNS lookup, the reader of a pipe that a daemon holds 
 SIGCHLD, the supervisor would wait for ever.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

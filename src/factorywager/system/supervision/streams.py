@@ -1,7 +1,5 @@
 """Open the pipes that carry a program's output to a relay, or pseudo-terminals if our output is a terminal."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import sys

@@ -1,7 +1,5 @@
 """The helper processes that stay behind for a masked program's background processes, and end with them."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

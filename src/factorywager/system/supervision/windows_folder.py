@@ -5,8 +5,6 @@ and Python do not pass.  So a second process waits for us to exit and deletes th
 power fails, the next `run` or `edit` deletes it: a folder is in use only while the lock file beside it is held open.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import stat

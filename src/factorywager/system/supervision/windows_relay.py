@@ -3,8 +3,6 @@
 Reads from an anonymous pipe can neither time out nor be canceled, so this uses a named pipe with overlapped reads.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

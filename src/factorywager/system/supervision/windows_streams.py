@@ -1,7 +1,5 @@
 """Write a program's filtered output to our standard output and error on Windows."""
 
-from __future__ import annotations
-
 import codecs
 import ctypes
 import sys

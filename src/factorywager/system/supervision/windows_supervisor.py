@@ -5,8 +5,6 @@ ends it, and all that it has started, if we are killed.  This process stays out 
 job, which ends with it, and our children leave that one only while it is our innermost (Microsoft, "Nested Jobs").
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 from functools import partial

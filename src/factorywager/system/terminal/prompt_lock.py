@@ -4,8 +4,6 @@ Otherwise the first to finish turns echo back on while another still reads a pas
 group can prompt, so there is one lock for each group, and a job that was suspended at a prompt blocks no other job.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

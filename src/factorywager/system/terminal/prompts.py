@@ -1,7 +1,5 @@
 """`Prompts`: ask the user questions at the terminal."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress

@@ -3,8 +3,6 @@
 The user cannot see the input, so a value is rejected if a key may have been meant to do something that it did not do.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

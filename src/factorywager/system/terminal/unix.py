@@ -1,7 +1,5 @@
 """`Terminal`: read typed or pasted input from a Unix terminal directly into locked memory."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """The width of the terminal, and text and tables that fit it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from typing import Final

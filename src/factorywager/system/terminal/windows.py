@@ -1,7 +1,5 @@
 """`Console`: read typed or pasted input from a Windows console into locked memory, with a deadline."""
 
-from __future__ import annotations
-
 import os
 import time
 from functools import partial

@@ -4,8 +4,6 @@ A console interprets bytes in its own code page, so UTF-8 is converted to UTF-16
 secret.  A console's mode is shared with the shell and with child processes, so it changes only around a read or write.
 """
 
-from __future__ import annotations
-
 import ctypes
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Requirements for every driver of a rotation, tested against its real target."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator, Mapping

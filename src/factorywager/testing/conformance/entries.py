@@ -1,7 +1,5 @@
 """get, set, delete: the contract of ``Bun.secrets``, rule by rule."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Features that this library adds around an entry: leases, dates, observers, `SecretsManager` and `HybridConfig`."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta, timezone
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Fixtures for the conformance tests, and helpers that adapt a test to a store's capabilities."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Collection, Iterator
 from functools import partial, wraps

@@ -1,7 +1,5 @@
 """Tests of previous versions, kept by the store or by the library, and of conditional writes."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """list, get_many, set_many, on every store."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

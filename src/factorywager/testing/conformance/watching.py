@@ -1,7 +1,5 @@
 """watch: what others change is reported."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The types of a D-Bus reply (`Answer`) and of an error reply (`CallError`)."""
 
-from __future__ import annotations
-
 from typing import Any, TypeAlias
 
 Answer: TypeAlias = tuple[str, tuple[Any, ...]]  # a signature and values

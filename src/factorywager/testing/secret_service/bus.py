@@ -4,8 +4,6 @@ A bus of our own and not dbus-daemon, because that one never passes on what is n
 program besides Python.  Source: D-Bus Specification, "Message Bus Specification" and "Match Rules".
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Sequence

@@ -3,8 +3,6 @@
 Source: Secret Service API draft; what the daemons do differently is in `Personality`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from hashlib import md5
 from itertools import count

@@ -4,8 +4,6 @@ Written from the specification and not from this library's own half: two wrongs 
 Source: Secret Service API draft, "Transfer of Secrets"; RFC 2409 §6.2; RFC 5869; RFC 5652 §6.3.
 """
 
-from __future__ import annotations
-
 import os
 from typing import Final
 

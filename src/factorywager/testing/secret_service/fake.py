@@ -1,7 +1,5 @@
 """`FakeSecretService`: a mock Secret Service with fault injection, on a private bus."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

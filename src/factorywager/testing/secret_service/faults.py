@@ -1,7 +1,5 @@
 """`Fault`: something that goes wrong in the fake; `Faults`: which of them are armed, where, and how often."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 

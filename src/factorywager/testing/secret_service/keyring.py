@@ -1,7 +1,5 @@
 """`Keyring`: the fake's collections, items and aliases; they survive the daemon's restarts."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

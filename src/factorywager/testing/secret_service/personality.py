@@ -1,7 +1,5 @@
 """`Personality`: the differences between daemons, from their sources and from running them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """`Prompts`: the daemon's dialogs, and the user who answers them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import Enum
 from typing import Final

@@ -3,8 +3,6 @@
 Source: D-Bus Specification, "Authentication Protocol".
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import selectors

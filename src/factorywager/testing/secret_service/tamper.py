@@ -1,7 +1,5 @@
 """Damage: a reply's bytes as a broken or hostile bus would send them."""
 
-from __future__ import annotations
-
 import struct
 from typing import Final
 

@@ -3,8 +3,6 @@
 The client is the real node-postgres.  The server is a mock that always asks for the plaintext password.
 """
 
-from __future__ import annotations
-
 import socket
 import socketserver
 import ssl

@@ -1,7 +1,5 @@
 """PostgreSQL and Redis through the broker: their own servers and clients, and PgBouncer between them."""
 
-from __future__ import annotations
-
 import signal
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """The broker and `rotate` accept and reject the same PostgreSQL servers as psql."""
 
-from __future__ import annotations
-
 import datetime
 import shutil
 import subprocess

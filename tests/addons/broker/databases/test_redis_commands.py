@@ -1,7 +1,5 @@
 """The broker's parser of the Redis commands that a client sends before it logs in."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

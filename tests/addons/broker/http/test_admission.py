@@ -1,7 +1,5 @@
 """What `admit_request` passes on to the server, and what it gives the audit log and the response masker."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Requests that are signed for AWS with placeholders have the signature of the real key, as botocore makes it."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterator, Sequence

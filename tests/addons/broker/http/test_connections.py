@@ -1,7 +1,5 @@
 """HTTP works the same through the broker: lengths, closing, upgrades, early responses and failing servers."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import socket

@@ -1,7 +1,5 @@
 """Request headers and response masking without a connection; responses are split at every byte."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from urllib.parse import unquote_to_bytes
 

@@ -1,7 +1,5 @@
 """gRPC through the broker, with its own client and server; and a client that speaks HTTP/2 without gRPC."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """What a program can rely on when it sends requests with a placeholder instead of a credential."""
 
-from __future__ import annotations
-
 import json
 import logging
 import ssl

@@ -1,7 +1,5 @@
 """Made-up values that clients parse: bot tokens, webhook URLs and a DSN."""
 
-from __future__ import annotations
-
 KEY, HEX = "MadeUp7Qb2" * 2 + "aZ93", "9f3c5a7e" * 4
 TELEGRAM = f"7204518396:AA{KEY}-_x4Rt8Wq"
 SLACK = f"https://hooks.slack.com/services/T04MADEUP/B07MADEUP99/{KEY}"

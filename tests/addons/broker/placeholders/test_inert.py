@@ -1,7 +1,5 @@
 """The placeholder of a secret without a rule fits its declaration."""
 
-from __future__ import annotations
-
 from typing import Any
 from urllib.parse import urlsplit
 

@@ -1,7 +1,5 @@
 """A placeholder has the format of the real token, and contains nothing of the value but its issuer's prefix."""
 
-from __future__ import annotations
-
 import re
 from urllib.parse import parse_qs, quote
 

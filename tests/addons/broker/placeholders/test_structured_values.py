@@ -1,7 +1,5 @@
 """Values that clients parse: their placeholders, the requests that carry their parts, and secrets in a URL path."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode, urlsafe_b64decode, urlsafe_b64encode

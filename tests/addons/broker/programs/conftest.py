@@ -1,7 +1,5 @@
 """Servers on loopback, and a project whose programs use them without having their credential."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Real clients authenticate with a placeholder, and each shows the broker's rejection to the user."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor

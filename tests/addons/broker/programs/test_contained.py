@@ -4,8 +4,6 @@ Stand-ins that the test makes play what must be out of reach.  Each layer is tak
 reaches what that layer keeps from it; so the first test would fail without any of them.
 """
 
-from __future__ import annotations
-
 import os
 import socketserver
 import subprocess

@@ -1,7 +1,5 @@
 """Git in the sandbox gives the same results as outside, and leaves nothing behind that git runs outside."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

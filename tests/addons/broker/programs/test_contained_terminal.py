@@ -1,7 +1,5 @@
 """Signals, the terminal and job control work in the sandbox as they do outside."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

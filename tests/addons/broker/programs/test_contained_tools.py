@@ -1,7 +1,5 @@
 """Real toolchains, their settings and `fw` itself inside `--contain`, for a user who installed them at home."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

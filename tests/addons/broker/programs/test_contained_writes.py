@@ -1,7 +1,5 @@
 """What a sandboxed command writes outside its project is either kept or rejected."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

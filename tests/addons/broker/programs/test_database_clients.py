@@ -1,7 +1,5 @@
 """Database clients that insist on TLS, with real servers.  They add rows to the table in docs/reference/agents.md."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final

@@ -3,8 +3,6 @@
 The fixture `shop` waits at each test's end until nothing is left.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

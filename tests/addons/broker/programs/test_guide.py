@@ -1,7 +1,5 @@
 """The commands of docs/guides/agents.md, typed from top to bottom in a newly imported project."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

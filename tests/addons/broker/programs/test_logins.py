@@ -1,7 +1,5 @@
 """Tools that ask a credential helper under the broker get a placeholder, which works only at the requested server."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

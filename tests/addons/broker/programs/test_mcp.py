@@ -1,7 +1,5 @@
 """A coding agent, played by the official client of its protocol, uses credentials that it cannot see."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

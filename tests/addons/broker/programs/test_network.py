@@ -1,7 +1,5 @@
 """The sandbox's network, with real clients on an isolated machine."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

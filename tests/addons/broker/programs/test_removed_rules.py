@@ -1,7 +1,5 @@
 """`fw agent rule remove` takes effect for a curl that is running already."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """A command under the broker: the variables that it gets, the requests that it can make, and the messages shown."""
 
-from __future__ import annotations
-
 import os
 import sys
 import zlib

@@ -3,8 +3,6 @@
 The server is reachable without the broker too, so a client that bypasses it sends the placeholder and gets a 401.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

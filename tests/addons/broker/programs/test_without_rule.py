@@ -1,7 +1,5 @@
 """A required secret without a rule has a placeholder that opens nothing, so that the app can start."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """A broker reloads the project's trusted rules, and reports an error when it cannot."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """`rule add` shows the change and asks for confirmation; `rule list` shows how each rule was used."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

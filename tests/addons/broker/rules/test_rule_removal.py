@@ -1,7 +1,5 @@
 """`agent rule remove` removes one rule or host, and leaves the rest of the manifest as it is."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

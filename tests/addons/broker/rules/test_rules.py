@@ -1,7 +1,5 @@
 """A rule allows the requests that it names; a request that was made is described as a rule that allows it."""
 
-from __future__ import annotations
-
 import re
 import string
 

@@ -1,7 +1,5 @@
 """Longer timeouts for a checkup that runs in the test's own process."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.addons.diagnostics.checkup import clones, search

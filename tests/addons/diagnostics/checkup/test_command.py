@@ -1,7 +1,5 @@
 """`fw checkup` as a user runs it."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

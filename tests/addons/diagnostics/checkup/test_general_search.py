@@ -1,7 +1,5 @@
 """`fw checkup` finds credentials at paths that it does not know, and not those of other people."""
 
-from __future__ import annotations
-
 import os
 import random
 import re

@@ -1,7 +1,5 @@
 """The notes below the table of `fw checkup`, run as they are printed."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

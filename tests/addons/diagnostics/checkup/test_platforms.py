@@ -1,7 +1,5 @@
 """`fw checkup` knows where tools keep their files on Windows and macOS, and waits for macOS's privacy dialogs."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """What `fw checkup` finds in a home directory, what it ignores, and how it survives odd files."""
 
-from __future__ import annotations
-
 import os
 import stat
 import threading

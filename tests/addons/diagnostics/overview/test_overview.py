@@ -1,7 +1,5 @@
 """`Overview`: what is gathered of the entries, the project, the leaks and the audit log, without reading a value."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import closing

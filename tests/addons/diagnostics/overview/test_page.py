@@ -1,7 +1,5 @@
 """The page of `status --html`: self-contained, without a value, and with names that cannot be markup."""
 
-from __future__ import annotations
-
 import re
 from html.parser import HTMLParser
 

@@ -1,7 +1,5 @@
 """`status` and `ui` show a project's secrets wherever they are, and agree with `check` about what is missing."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the tests of every tool share: a store that the helpers answer from, and the page of what came back."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Sequence

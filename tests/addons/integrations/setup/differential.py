@@ -1,7 +1,5 @@
 """A home and its plaintext copy, the real tools that run in both, and the servers that see which login arrives."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

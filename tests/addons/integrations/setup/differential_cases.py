@@ -1,7 +1,5 @@
 """The configurations of `test_differential.py`. `differential.Servers` has their hosts, and the logins that work."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from base64 import b64encode

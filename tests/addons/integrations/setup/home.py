@@ -1,7 +1,5 @@
 """`Home`: one home folder in which each tool has its secret in plain text, and what shows that the tool can use it."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """A home for `integrate`: our programs on the path, and each tool's file at a place of its own."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Which of several logins git and cargo get after a setup."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

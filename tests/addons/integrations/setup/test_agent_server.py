@@ -1,7 +1,5 @@
 """`integrate` for coding agents fails, and changes nothing, if the agent could not start the MCP server."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`factorywager integrate` for coding agents: a server in the project's file, and every other byte as it was."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``ansible-vault`` asks for the password of a label."""
 
-from __future__ import annotations
-
 import sys
 from importlib.metadata import version
 from pathlib import Path

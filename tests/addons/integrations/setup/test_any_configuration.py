@@ -1,7 +1,5 @@
 """`factorywager integrate` with any configuration, and killed at any moment: files come back byte for byte."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -1,7 +1,5 @@
 """ssh-add and git get a password without a terminal; askpass answers no other prompt."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

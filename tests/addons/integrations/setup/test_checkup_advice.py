@@ -1,7 +1,5 @@
 """Following the advice of `fw checkup`, on a home directory that is full of plaintext credentials."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Each real tool sends the login that it sends in a plaintext copy, which is the same home directory without `fw`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """After `integrate`, the real git and botocore still get every login, and none returns to plaintext."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

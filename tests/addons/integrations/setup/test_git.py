@@ -1,7 +1,5 @@
 """Git itself asks: over smart HTTP, and through ``git credential``."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

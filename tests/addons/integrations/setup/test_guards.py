@@ -1,7 +1,5 @@
 """Single checks that keep a tool's credential from being lost, shown or mistaken. No tool runs here."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from unittest.mock import Mock, patch

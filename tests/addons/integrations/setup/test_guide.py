@@ -1,7 +1,5 @@
 """The commands of docs/guides/integrate.md, with the real git and a Docker login."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

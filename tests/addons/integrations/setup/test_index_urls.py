@@ -1,7 +1,5 @@
 """The passwords in pip's and uv's URLs: which ones move, which one each URL then gets, and what is shown."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

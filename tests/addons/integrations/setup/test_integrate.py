@@ -1,7 +1,5 @@
 """`factorywager integrate`: what it rejects and keeps, and that an undo always restores files byte for byte."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

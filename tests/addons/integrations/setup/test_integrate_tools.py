@@ -1,7 +1,5 @@
 """`factorywager integrate`: each program itself asks the store then, and its files come back byte for byte."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Credential lookups without a user name, on GNOME Keyring: which entry answers, and how many calls that takes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """What only kubectl's protocol has: its versions, and client certificates."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """``docker login`` and ``cargo login`` fill the store, and their ``logout`` empties it."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterator

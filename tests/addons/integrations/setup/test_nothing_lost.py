@@ -1,7 +1,5 @@
 """Whatever `integrate` removes from a tool's files is in the store afterwards."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

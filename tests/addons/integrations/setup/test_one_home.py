@@ -1,7 +1,5 @@
 """One store for every tool: a home folder with all their files in plain text, without any of it, and as it was."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`factorywager integrate` where people have more than one account, helper or profile: no tool loses a login."""
 
-from __future__ import annotations
-
 import json
 import sys
 import tomllib

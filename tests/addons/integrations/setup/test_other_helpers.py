@@ -1,7 +1,5 @@
 """`integrate` does not silently disable a helper or login that a tool already has."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

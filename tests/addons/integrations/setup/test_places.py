@@ -1,7 +1,5 @@
 """Where tools have their files on Windows and on macOS, as their sources say; `paths` finds out without either."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

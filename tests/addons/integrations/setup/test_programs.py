@@ -1,7 +1,5 @@
 """Each real tool gets its credentials, and can tell a locked store, a missing entry and an invalid value apart."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path

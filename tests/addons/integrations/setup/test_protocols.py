@@ -1,7 +1,5 @@
 """What tools write and read, byte for byte, where running the tool itself shows less."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What `fw integrate` reports: each credential that stays in plaintext, no token, and no needless warning."""
 
-from __future__ import annotations
-
 import json
 import warnings
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """`integrate` gives no configuration another one's login, and hides none of its settings."""
 
-from __future__ import annotations
-
 import json
 import sys
 from base64 import b64encode

@@ -3,8 +3,6 @@
 The tools are not asked here (see test_undo_with_tools.py), so the edits are the test's own.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Both sides of the conditions under which an undo writes a credential in plaintext. No tool runs here."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.addons.integrations import registry

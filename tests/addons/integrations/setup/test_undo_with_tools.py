@@ -1,7 +1,5 @@
 """The real tools edit their own files between `fw integrate` and `--undo`, on the default store and without network."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A login leaves a tool's file only after the tool has got it from the store; otherwise everything is as before."""
 
-from __future__ import annotations
-
 import os
 import sys
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """What `integrate` writes on Windows, read by the tools that run here."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`BareHook`: the real Node or Python with its start hook, which asks a mock of `fw`. A start takes milliseconds."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

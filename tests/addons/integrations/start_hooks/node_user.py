@@ -1,7 +1,5 @@
 """`NodeUser`: somebody with Node projects, who types at a bash with the shell hook and has no network."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

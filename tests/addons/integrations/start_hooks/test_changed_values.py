@@ -1,7 +1,5 @@
 """A value that was changed above a launcher reaches the program below it, as it did with plaintext files."""
 
-from __future__ import annotations
-
 import pytest
 
 from .node_user import PASSWORD, PEERS, TOKEN, NodeUser, format_package

@@ -1,7 +1,5 @@
 """What the two hook scripts let a child inherit: an install no secret, and any other command what it was given."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """With the Node hook, development servers see an edited setting, and Turborepo a changed secret or profile."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

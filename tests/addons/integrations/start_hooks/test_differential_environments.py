@@ -1,7 +1,5 @@
 """With an emptied, removed or rebuilt environment, a program gets what its plaintext copy gets, or a warning."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.parts import require

@@ -1,7 +1,5 @@
 """Real launchers, task runners and neighbouring projects give a program what they give its plaintext copy."""
 
-from __future__ import annotations
-
 import zipfile
 
 import pytest

@@ -1,7 +1,5 @@
 """`fw integrate node` says what is still missing, and Node starts after every change that it makes."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

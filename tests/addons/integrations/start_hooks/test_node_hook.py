@@ -1,7 +1,5 @@
 """The script that Node preloads: which programs get secrets, what children inherit, and that Node always starts."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """With the hook for Node, install scripts and downloaded programs get no secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from .node_user import (

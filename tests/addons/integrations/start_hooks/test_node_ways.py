@@ -1,7 +1,5 @@
 """The ordinary ways of starting a Node program get the values that the plaintext files had, without `fw run`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

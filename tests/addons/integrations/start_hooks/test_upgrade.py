@@ -1,7 +1,5 @@
 """The hooks that the real 1.6.0 has installed keep working, and are replaced at their first start."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """Which programs the two hook scripts ask `fw` for, in which folder, and what they do with the answer."""
 
-from __future__ import annotations
-
 import os
 import runpy
 import venv

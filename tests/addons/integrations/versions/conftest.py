@@ -1,7 +1,5 @@
 """No test of this folder reaches another host, whatever a program would ask for."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.loopback import alone

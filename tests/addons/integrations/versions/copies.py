@@ -1,7 +1,5 @@
 """Copies of tools that are not installed: locked packages, put into ``.venv/copies`` when a test needs them first."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

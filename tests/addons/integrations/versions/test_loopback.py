@@ -1,7 +1,5 @@
 """What keeps the tools of these tests from other hosts."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 

@@ -4,8 +4,6 @@
 README.md beside this file.
 """
 
-from __future__ import annotations
-
 import sys
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping, Sequence

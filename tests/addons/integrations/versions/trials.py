@@ -1,7 +1,5 @@
 """How each tool is asked for what needs its login, which stands in its own file first, and then in the store."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

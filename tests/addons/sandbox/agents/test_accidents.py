@@ -1,7 +1,5 @@
 """Ordinary things that an agent does under the broker, none of which may show it a real value."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

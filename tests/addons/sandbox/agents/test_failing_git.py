@@ -1,7 +1,5 @@
 """A git command that fails does not open the sandbox wider."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.addons.sandbox.git.config import GitRunner

@@ -1,7 +1,5 @@
 """After `fw import`, the real agents still start an MCP server, and it gets its tokens and no other secret."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Codex, Gemini CLI and OpenCode use `agent mcp`, and another server below `fw run`, although they filter variables."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

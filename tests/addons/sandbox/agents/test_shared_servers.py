@@ -1,7 +1,5 @@
 """Background servers keep the first environment that they got.  A command under the broker stays away from them."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

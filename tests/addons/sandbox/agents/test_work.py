@@ -1,7 +1,5 @@
 """Real agents, driven by a scripted model, do a piece of work in each of the three ways to keep secrets from them."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.agents import AGENTS, API, TOKEN, Workstation

@@ -1,7 +1,5 @@
 """Prepares an install's sandbox with made-up stored logins."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from factorywager.addons.sandbox.installs.installation import find_install_target

@@ -1,7 +1,5 @@
 """Projects and installers for the tests of `fw run --sandbox`."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Mapping

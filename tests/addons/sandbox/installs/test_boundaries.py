@@ -1,7 +1,5 @@
 """What a command in `fw run --sandbox` can read, write and reach, whatever the project's own files say."""
 
-from __future__ import annotations
-
 import os
 from base64 import b64encode
 from pathlib import Path

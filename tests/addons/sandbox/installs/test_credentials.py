@@ -1,7 +1,5 @@
 """What an install may read, and where its credentials may go. Every secret here starts with "madeUp"."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from base64 import b64decode, b64encode

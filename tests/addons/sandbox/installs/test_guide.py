@@ -1,7 +1,5 @@
 """The example of docs/guides/sandbox.md, with the real npm."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`fw run --sandbox` with the real package managers, a mock registry and a harmless install script."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

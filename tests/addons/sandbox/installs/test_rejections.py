@@ -1,7 +1,5 @@
 """What `fw run --sandbox` rejects, and which directories it shares."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A build in the sandbox gives the same result as outside or says why not, and no advice undoes the protection."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import tarfile

@@ -1,7 +1,5 @@
 """`fw run --sandbox` in the projects and with the settings that people have."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from pathlib import Path

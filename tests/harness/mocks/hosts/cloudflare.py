@@ -1,7 +1,5 @@
 """A mock of Cloudflare's API."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """A mock of GitHub's API."""
 
-from __future__ import annotations
-
 import base64
 import re
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """A mock of GitLab's API for a project's CI/CD variables."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`MockHost`: what the mocks of all hosts have in common."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import re

@@ -1,7 +1,5 @@
 """The commands that build a row's app in production mode, for each tool that has modes."""
 
-from __future__ import annotations
-
 import json
 import re
 

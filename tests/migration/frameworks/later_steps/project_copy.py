@@ -1,7 +1,5 @@
 """`ProjectCopy`: one row's project, in plaintext or under some version of `fw`. An action means the same in each."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """What users do after an import. Each step has a variable of its own, so that several share one start of the tool."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 ``-k quick`` selects about one row for each loader. ``--junitxml FILE`` keeps every difference.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Play a scenario in each copy of a project, and judge every cell by what the app got in plaintext."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """A warning names a variable that the command line uses, if `fw run` has left it to a loader."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

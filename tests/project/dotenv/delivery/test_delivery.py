@@ -1,7 +1,5 @@
 """The variables that a program gets for the comments, references and settings of one imported folder."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import closing

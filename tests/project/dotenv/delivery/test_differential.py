@@ -1,7 +1,5 @@
 """python-dotenv gives an app the same values from the imported files as it gave from the plaintext ones."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

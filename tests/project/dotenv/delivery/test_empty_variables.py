@@ -1,7 +1,5 @@
 """An empty variable is the caller's own, unless a loader may have expanded a reference to it."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.syntax.header import HEADER, PROFILE_HEADER

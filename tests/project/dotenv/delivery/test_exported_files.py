@@ -1,7 +1,5 @@
 """A file such as ``prod.env`` takes no setting from an app without a loader, unless something may load it."""
 
-from __future__ import annotations
-
 import pytest
 
 from ..checkout import Checkout

@@ -1,7 +1,5 @@
 """An app that a watcher restarts under `fw run` sees an edited setting, as it does in plaintext."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The real foreman takes the selected profile's values, although its ``.env`` overrides the environment."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from itertools import dropwhile

@@ -1,7 +1,5 @@
 """A start hook replaces the variables that a reader has made of a dotenv file without the secrets, and no others."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A start hook goes without single values, but passes nothing of a project or a profile that the user may not use."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import AccessDeniedError

@@ -1,7 +1,5 @@
 """A warning names a value that make or a script has built without its secret, and that `fw run` passes on."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import ConflictError

@@ -1,7 +1,5 @@
 """pydantic-settings ignores the case of names, so a warning says when `fw`'s ``api_key`` may beat ``API_KEY``."""
 
-from __future__ import annotations
-
 import os
 from unittest import mock
 

@@ -1,7 +1,5 @@
 """When `LineReader` may bring up the prompt for a protected secret."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

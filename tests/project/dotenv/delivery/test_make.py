@@ -1,7 +1,5 @@
 """With ``include .env``, the real make takes the selected profile's values, unless the makefile means another."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """What a command at the root of a monorepo gets of its apps' secrets."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 

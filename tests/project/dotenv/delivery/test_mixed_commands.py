@@ -1,7 +1,5 @@
 """Tests and an app that one command starts each get their own value, or the command stops."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

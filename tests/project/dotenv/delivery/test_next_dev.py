@@ -1,7 +1,5 @@
 """`next dev` follows the edits of a setting, because `fw run` leaves its line to Next.js."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The real `next dev` serves an edited setting under `fw run`, as it does in plaintext."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

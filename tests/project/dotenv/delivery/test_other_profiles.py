@@ -1,7 +1,5 @@
 """Production's secrets reach neither an agent nor another profile's build, and a run that passes them prints a note."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

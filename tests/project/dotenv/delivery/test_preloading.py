@@ -1,7 +1,5 @@
 """The preload cancels no line in silence, and lets no file of an Nx task override a chosen value."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """With the real programs, an app gets its profile's settings beside that profile's secret."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """The text that a reference's variable gets, and what else a loader needs to expand it."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.errors import ConflictError

@@ -1,7 +1,5 @@
 """A variable is set directly only if that hides no value that the program would have got from a file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A plain variable whose $ a loader expands again gets a warning at every start."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.checks.dollars import is_cut_in_line

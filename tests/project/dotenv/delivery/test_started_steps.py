@@ -1,7 +1,5 @@
 """What a command evidently starts decides which value it gets, and whether that needs a warning."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.syntax.lines import index_lines

@@ -1,7 +1,5 @@
 """Production's secrets stay away from the commands that evidently start no build, and reach those that may."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

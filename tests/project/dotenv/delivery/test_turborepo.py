@@ -1,7 +1,5 @@
 """Turborepo's hash follows the values that a command gets."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

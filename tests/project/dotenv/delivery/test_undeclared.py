@@ -1,7 +1,5 @@
 """A dotenv line that refers to a secret is resolved even if only another branch's manifest declares it."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 

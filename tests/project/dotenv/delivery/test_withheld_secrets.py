@@ -1,7 +1,5 @@
 """Secrets of other files and apps obey `--except`, `--mask`, `deliver` and `fw allow` like the project's own."""
 
-from __future__ import annotations
-
 import pytest
 
 from harness.command_line import CommandLine

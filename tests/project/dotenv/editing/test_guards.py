@@ -1,7 +1,5 @@
 """A guard keeps Compose from starting with a default in place of a secret, unless `run` has delivered the secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.editing.guards import find_names_to_guard, lift_guards

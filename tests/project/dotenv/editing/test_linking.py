@@ -1,7 +1,5 @@
 """Which lines `plan_links` may replace by the link to a stored secret."""
 
-from __future__ import annotations
-
 import os
 from typing import Any
 

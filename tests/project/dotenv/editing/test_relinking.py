@@ -1,7 +1,5 @@
 """`fw run` turns a comment into a reference if a file that sets the variable arrives after the import."""
 
-from __future__ import annotations
-
 import pytest
 
 from factorywager.project.dotenv.syntax.header import remove_header

@@ -1,7 +1,5 @@
 """A contested line yields to a profile, and means what it meant before to every other start."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The documents of `vault backup` and `vault restore`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict
 
 from factorywager.cli.schemas import DryRun, Schema, Timestamp

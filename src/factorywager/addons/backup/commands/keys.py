@@ -1,7 +1,5 @@
 """Reads the passphrase, key file or recovery sheets that decrypt a backup."""
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from typing import TYPE_CHECKING, Final

@@ -5,8 +5,6 @@ writes test secrets to a temporary service and deletes them afterwards, even aft
 other load on the machine affects them all equally.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 

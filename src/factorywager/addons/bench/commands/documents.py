@@ -1,7 +1,5 @@
 """The document of `bench`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict
 
 from factorywager.cli.schemas import Schema, Timestamp

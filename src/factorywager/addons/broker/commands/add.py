@@ -11,8 +11,6 @@ The change to factorywager.toml is shown for confirmation, so this command needs
 `fw allow` for the project, you do not need to run it again. To remove a rule, use `fw agent rule remove`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 

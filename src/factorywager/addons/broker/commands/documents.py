@@ -1,7 +1,5 @@
 """The documents of the `rule` commands."""
 
-from __future__ import annotations
-
 from typing import Annotated, TypedDict
 
 from factorywager.cli.schemas import DryRun, Schema, Timestamp

@@ -4,8 +4,6 @@ Add a rule with `fw agent rule add`, or allow a host with `fw agent rule add --h
 `fw agent rule remove`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime

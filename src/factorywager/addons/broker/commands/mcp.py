@@ -7,8 +7,6 @@ The agent can list secret names, run commands, send HTTPS requests, and ask you 
 requests get placeholders, as with `fw agent run`, and secrets in their output are masked.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

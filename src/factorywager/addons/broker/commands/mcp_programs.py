@@ -1,7 +1,5 @@
 """Runs an agent's command, and masks and truncates its output."""
 
-from __future__ import annotations
-
 import os
 import re
 from codecs import getincrementaldecoder

@@ -1,7 +1,5 @@
 """The project whose secrets an agent uses through `fw agent mcp`."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from copy import copy

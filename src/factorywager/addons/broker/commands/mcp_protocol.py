@@ -4,8 +4,6 @@ Codex waits one second for a server's tools, and importing the official SDK take
 revisions that start with `initialize`, and 2026-07-28, in which each request has the client's capabilities.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The definitions of `fw agent mcp`'s tools.  `mcp_tools.py` implements them, and is imported at the first call."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 

@@ -1,7 +1,5 @@
 """`AgentTools`: the tools of `fw agent mcp`.  None returns a secret's value, a part of one, its length or a hash."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any, Final
 

@@ -7,8 +7,6 @@ The rest of factorywager.toml is left unchanged. If you have already run `fw all
 run it again.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.addons.broker.rules.rule_change import RuleChange, plan_host_removal, plan_rule_removal

@@ -1,7 +1,5 @@
 """Parses PostgreSQL and Redis URLs, and checks that a rule allows the connection."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from hmac import compare_digest

@@ -1,7 +1,5 @@
 """Rewrites a database URL so that a program connects through the broker."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 from urllib.parse import SplitResult, quote, unquote, urlsplit

@@ -3,8 +3,6 @@
 The broker logs in with the real password, and relays everything else.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable, Mapping

@@ -3,8 +3,6 @@
 A client sends its placeholder with AUTH or HELLO, before anything else.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final

@@ -5,8 +5,6 @@ a particular name, and a request that the broker parses differently from its cli
 wrongly.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """Finds the fields of a form or JSON request body, with their offsets."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

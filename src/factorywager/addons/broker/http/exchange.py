@@ -1,7 +1,5 @@
 """Checks a request against the rules, and replaces its placeholders with values or rejects it."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Mapping, Sequence

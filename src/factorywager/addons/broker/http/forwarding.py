@@ -4,8 +4,6 @@ A client has one upstream connection at a time, so each side sees what the other
 are streamed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Iterable

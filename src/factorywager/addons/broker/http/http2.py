@@ -5,8 +5,6 @@ shutdown are therefore left to the two ends. That is why no body changes its len
 the placeholder is truncated or padded to fit.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Iterator

@@ -1,7 +1,5 @@
 """Reads and writes the frames of one side of an HTTP/2 connection."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """`PlainHttpForwarder`: forwards plain HTTP requests.  No secret is ever added to one."""
 
-from __future__ import annotations
-
 import h11
 
 from factorywager.addons.broker.hosts import HTTP

@@ -1,7 +1,5 @@
 """Tell a client in its own protocol why it cannot reach a server.  Few clients show why CONNECT failed."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import struct

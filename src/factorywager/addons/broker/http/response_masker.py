@@ -1,7 +1,5 @@
 """Replaces values that a server repeats in a response with their placeholders, even across chunks."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

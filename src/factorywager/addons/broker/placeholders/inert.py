@@ -3,8 +3,6 @@
 It comes from the declaration alone. The real value is not read, and the broker never learns of the placeholder.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from contextlib import suppress

@@ -4,8 +4,6 @@ A client sends such a value in parts, so its placeholder has the same structure,
 Anything that is not clearly public counts as secret.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple

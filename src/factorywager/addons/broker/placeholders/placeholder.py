@@ -5,8 +5,6 @@ length, if known, so that a response that repeats the value keeps its Content-Le
 value except the issuer's prefix, or the public parts of a URL (see `shapes`).
 """
 
-from __future__ import annotations
-
 import re
 from secrets import choice, token_hex
 from string import ascii_letters, digits, punctuation

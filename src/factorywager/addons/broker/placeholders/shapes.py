@@ -1,7 +1,5 @@
 """Makes placeholders for values that clients parse or validate: URLs, JWTs, UUIDs, hex keys and the like."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """`Substitution`: a text that the broker replaces in requests: a whole placeholder, or one of its parts."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Final, NamedTuple
 from urllib.parse import unquote_to_bytes

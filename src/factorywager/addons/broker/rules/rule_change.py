@@ -1,7 +1,5 @@
 """Add or remove a rule. An allowed project stays allowed, because the user has chosen the change."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """`RuleWatcher`: applies changed rules to a running broker, including the connections that are open already."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

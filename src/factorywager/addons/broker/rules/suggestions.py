@@ -1,7 +1,5 @@
 """What `fw agent rule add` suggests for a value, and what `fw agent rule` says about clients that need a setting."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Settings that make Node and PHP use the broker, where the proxy and CA variables are not enough."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final

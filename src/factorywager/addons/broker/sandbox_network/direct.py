@@ -1,7 +1,5 @@
 """`DirectConnections`: accepts the sandbox's clients that ignore the proxy variables."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable, Sequence

@@ -4,8 +4,6 @@ Every name gets a synthetic address, so that the broker can tell which host a di
 forwarded: the broker resolves a name only after it has allowed a connection to it.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 import struct

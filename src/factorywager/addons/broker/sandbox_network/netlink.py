@@ -1,7 +1,5 @@
 """Requests to the Linux kernel's network configuration; see netlink(7) and rtnetlink(7)."""
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

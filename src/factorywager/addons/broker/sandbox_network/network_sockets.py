@@ -1,7 +1,5 @@
 """`NetworkSockets`: the sockets through which a private network is served from outside."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

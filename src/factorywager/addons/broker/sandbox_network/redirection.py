@@ -4,8 +4,6 @@ This is ``ip route add default dev lo`` and two nftables ``redirect`` rules, sen
 program is needed.  The numbers are those of linux/rtnetlink.h and linux/netfilter/nf_tables.h.
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 from typing import Final

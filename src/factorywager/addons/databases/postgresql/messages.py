@@ -1,7 +1,5 @@
 """PostgreSQL's protocol, version 3 (its manual, chapter 55), as far as a login and a simple query need it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from hashlib import md5
 from struct import pack, unpack_from

@@ -1,7 +1,5 @@
 """`PasswordProof`: the client's part of a login to PostgreSQL, without I/O."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.detection.login import Login, encode_password

@@ -1,7 +1,5 @@
 """SCRAM-SHA-256 (RFC 5802, RFC 7677) as PostgreSQL uses it: the login, by scramp, and the verifier that it stores."""
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import os

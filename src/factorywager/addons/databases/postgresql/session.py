@@ -1,7 +1,5 @@
 """`PostgreSQLSession`: one session with a server: a login, and simple queries."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from functools import partial
 from struct import unpack, unpack_from

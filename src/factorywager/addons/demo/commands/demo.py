@@ -4,8 +4,6 @@ The demo runs the real commands in a temporary directory and cleans up afterward
 projects or secrets.
 """
 
-from __future__ import annotations
-
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final, NamedTuple
 

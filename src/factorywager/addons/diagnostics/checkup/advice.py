@@ -4,8 +4,6 @@ A row gets a command only if a dry run shows that the command moves its secrets,
 afterwards.  Every other row gets manual steps.  No command depends on the current directory or on an earlier one.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

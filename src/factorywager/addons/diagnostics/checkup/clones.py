@@ -1,7 +1,5 @@
 """`GitClone`: tells a repository's committed files from the user's own, and whose repository it is."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from functools import cached_property

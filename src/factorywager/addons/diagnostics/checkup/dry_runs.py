@@ -1,7 +1,5 @@
 """Dry runs of `import`, `secret migrate` and `integrate` without the store, to see what each leaves in a file."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

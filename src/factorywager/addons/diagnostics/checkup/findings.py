@@ -1,7 +1,5 @@
 """The results of a checkup: `Exposure`, its `ExposureFix`, and `CheckupGap`."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple, TypeAlias
 
 # In the order of the table.

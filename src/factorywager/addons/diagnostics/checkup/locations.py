@@ -1,7 +1,5 @@
 """The files that have a fix of their own, on Linux, macOS and Windows.  The general search finds the others."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """`examine_file` and `examine_environment`: the plaintext credentials in one place."""
 
-from __future__ import annotations
-
 import os
 import re
 import threading

@@ -1,7 +1,5 @@
 """`FolderScope`: which folders the general search enters, and which files it gives to the detector."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Collection

@@ -4,8 +4,6 @@ A system call on a dead mount cannot be interrupted, so a thread makes the calls
 and another one continues.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 import stat

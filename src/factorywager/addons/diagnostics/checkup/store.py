@@ -1,7 +1,5 @@
 """`examine_store`: the stored secrets that any program of this user can read."""
 
-from __future__ import annotations
-
 from factorywager.flow import Flow
 from factorywager.middleware.verbs.protecting import can_protect
 from factorywager.model.plurals import format_count

@@ -12,8 +12,6 @@ Exits with 20 if it found plaintext credentials, or with 21 if it found none but
 secrets in the store do not affect the exit status.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

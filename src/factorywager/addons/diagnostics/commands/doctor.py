@@ -8,8 +8,6 @@ Exits with 0 if the current store works, with the status of its error if it does
 damaged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime

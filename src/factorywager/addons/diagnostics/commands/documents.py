@@ -1,7 +1,5 @@
 """The documents of `doctor`, `checkup` and `status`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict
 
 from factorywager.cli.schemas import Schema, Timestamp

@@ -1,7 +1,5 @@
 """Sets up the overview for a command: of this directory's project, or of every service."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial

@@ -1,7 +1,5 @@
 """Reads the extra metadata of one entry that an `Overview` does not have. No value is kept."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """`Overview`: the metadata and problems of a store's entries. It holds no values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence, Set
 from datetime import datetime
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Renders an `Overview` as a self-contained HTML page, with light, dark and print styles."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The summary line and notes for an `Overview`, shared by every place that shows one."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import timedelta
 from typing import Final

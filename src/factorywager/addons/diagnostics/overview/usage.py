@@ -1,7 +1,5 @@
 """`EntryUsage`: which programs have read an entry, and when, by the audit log."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence

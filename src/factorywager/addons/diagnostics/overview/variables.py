@@ -1,7 +1,5 @@
 """Adds a project's secrets to an `Overview`, from its inventory."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING

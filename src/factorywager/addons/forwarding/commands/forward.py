@@ -8,8 +8,6 @@ The secrets are served while COMMAND runs, and the exit status is its own. Witho
 press Ctrl-C. Put options before COMMAND.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The options and steps that `ssh` and `forward` share."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import closing

@@ -8,8 +8,6 @@ needs `fw` and a checkout with the same factorywager.toml. Nothing is stored the
 Until then, root and every program of your account on that machine can read the forwarded secrets.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

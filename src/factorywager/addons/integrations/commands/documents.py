@@ -1,7 +1,5 @@
 """The documents of `integrate`."""
 
-from __future__ import annotations
-
 from typing import TypedDict
 
 from factorywager.cli.schemas import DryRun

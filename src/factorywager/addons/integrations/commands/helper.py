@@ -4,8 +4,6 @@ You do not normally run this yourself: `fw integrate TOOL` configures the tool t
 tool's own protocol. Credentials are stored in the service com.factorywager.helpers, unless you specify `--service`.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, cast

@@ -3,8 +3,6 @@
 The agent can then use the project's secrets without seeing them. The changes to its files are shown.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.addons.integrations.registry import AGENTS

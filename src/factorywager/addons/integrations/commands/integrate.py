@@ -11,8 +11,6 @@ none. For `python`, PLACE is a virtual environment.
 For a coding agent, use `fw agent install`.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Remove the FactoryWager MCP server from a coding agent's settings in this project."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.results import Result

@@ -1,7 +1,5 @@
 """Ansible's vault password clients: a program whose name ends in ``-client`` is asked for a label's password."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 

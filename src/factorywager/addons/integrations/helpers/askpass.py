@@ -4,8 +4,6 @@ Only prompts that a stored value can answer are supported. A confirmation takes 
 answer and a non-zero status, like every other prompt.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final

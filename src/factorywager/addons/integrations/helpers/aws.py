@@ -3,8 +3,6 @@
 A value is what ``aws configure export-credentials`` prints, or the lines of a profile in ~/.aws/credentials.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 An entry without a user is a bearer token; one with a user is a password (RFC 7617).
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ Three fixed messages have a meaning for callers, and any other text is an error.
 "not found" anyway.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

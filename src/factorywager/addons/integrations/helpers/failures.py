@@ -3,8 +3,6 @@
 A line has the time, the tool, the place and the error's code; never a value.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

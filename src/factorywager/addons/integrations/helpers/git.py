@@ -5,8 +5,6 @@ A value is the password; further lines are attributes as git writes them (``pass
 takes has two lines, and git-credential-libsecret keeps the same form.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 

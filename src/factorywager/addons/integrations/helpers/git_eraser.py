@@ -4,8 +4,6 @@
 standard input is the login. Only git reads and writes the helper's file.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

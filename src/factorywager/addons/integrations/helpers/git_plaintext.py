@@ -5,8 +5,6 @@ settings, so those cannot disable it, and no helper can keep git from calling th
 credential_approve). So `git_eraser` removes the login once it has been written.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The executable source of Google's external accounts: another provider's token, which Google exchanges."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Final

@@ -3,8 +3,6 @@
 A value is a token, or the client's certificate and its key in PEM, or both with the token on the first line.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final

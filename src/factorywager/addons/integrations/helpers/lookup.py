@@ -4,8 +4,6 @@ An entry is named after its place (``git:https://alice@example.com``), in a serv
 a project's makes git use another account.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 A registry's entry is npm's, so that one token serves both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from factorywager.errors import ArgumentValueError, FactoryWagerError

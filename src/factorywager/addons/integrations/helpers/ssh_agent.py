@@ -4,8 +4,6 @@ On Windows, ssh's configuration runs this in place of a shell command.  OpenSSH 
 cmd.exe, the ssh of Git for Windows passes it to sh, both read the same file, and the command cannot contain quotes.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping

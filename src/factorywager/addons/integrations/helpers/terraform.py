@@ -1,7 +1,5 @@
 """The credentials helpers of Terraform and OpenTofu.  They take every failure for "there is none"."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any

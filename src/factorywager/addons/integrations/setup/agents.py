@@ -3,8 +3,6 @@
 Everything else in the file stays as it is, byte for byte.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

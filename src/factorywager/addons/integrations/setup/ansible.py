@@ -1,7 +1,5 @@
 """Ansible: a vault password client for each label, in the user's configuration."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Bazel: a credential helper in the user's ``.bazelrc``, for all hosts or for named ones (Bazel 7 and later)."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

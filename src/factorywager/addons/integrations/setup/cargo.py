@@ -3,8 +3,6 @@
 The tokens that ``cargo login`` has written into that file go to the store.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

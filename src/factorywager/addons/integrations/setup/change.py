@@ -4,8 +4,6 @@
 shows that it gets the login from the store before the old copy is lost.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from shlex import quote

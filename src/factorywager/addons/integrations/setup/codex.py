@@ -1,7 +1,5 @@
 """The entry for `fw agent mcp` in Codex's ``config.toml``."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping, Sequence
 from textwrap import wrap

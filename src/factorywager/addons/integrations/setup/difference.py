@@ -1,7 +1,5 @@
 """Show the changes to a configuration file as removed and added lines, with the old values masked."""
 
-from __future__ import annotations
-
 import json
 import re
 from difflib import SequenceMatcher

@@ -1,7 +1,5 @@
 """Locate, read and atomically replace the configuration files of tools."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple, cast

@@ -3,8 +3,6 @@
 Only git knows all of its files: Apple's git and Git for Windows set their helper in files of their own.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 google-auth asks no program for a service account's key, nor for what ``gcloud auth application-default login`` writes.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -3,8 +3,6 @@
 Both tools ask ``keyring`` for the index's URL first, and then for its host.
 """
 
-from __future__ import annotations
-
 import netrc
 import os
 import re

@@ -4,8 +4,6 @@ Every kubectl since 1.11 knows the protocol `v1beta1`, and only those from 1.22 
 (client-go, ``plugin/pkg/client/auth/exec``).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

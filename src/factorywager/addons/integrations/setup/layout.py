@@ -4,8 +4,6 @@ A layout lists positions in a vocabulary: the lines and words of the file after 
 someone who has that file and the stored credentials can rebuild the vocabulary.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """`StoredLogins`: the credentials that an undo writes back into a tool's files."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias

@@ -6,8 +6,6 @@ stops Yarn 1, and makes pnpm before 11 ignore the whole file, with the company's
 do, since `npm config set` and `npm login` write the file anew without any.  Without `run`, npm has no token.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Sequence

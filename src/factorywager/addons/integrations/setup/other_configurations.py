@@ -6,8 +6,6 @@ user called ``default`` would share one token, and send it to both of their serv
 A tool's module can refine each step here. `interfaces` has the protocols for that.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple, cast

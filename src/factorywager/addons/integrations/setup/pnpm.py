@@ -5,8 +5,6 @@ and every command fails that finds it elsewhere (``config/reader``, TOKEN_HELPER
 do not read pnpm's own file.  So pnpm itself is asked.  npm and pnpm have one entry for a registry.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final

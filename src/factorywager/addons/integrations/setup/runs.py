@@ -4,8 +4,6 @@ An undo works without it.  With it, the undo also finds files that an environmen
 returns an untouched file byte for byte.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Final, NamedTuple

@@ -5,8 +5,6 @@ unknown host too.  Instead ssh's own file runs a command (``Match exec``, ssh_co
 On Windows that command is our own program: see `helpers.ssh_agent`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Whether each tool is set up to use the store, and the problems that `doctor` reports for those that are."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """`LoginWriter`: stores the credentials that leave a tool's files, without losing the values that they replace."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from copy import copy
 

@@ -3,8 +3,6 @@
 Tokens that ``terraform login`` has written win over a helper, so they go to the store.
 """
 
-from __future__ import annotations
-
 import glob
 import json
 import os

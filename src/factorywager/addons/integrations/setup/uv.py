@@ -3,8 +3,6 @@
 Passwords in the URLs of its configuration go to the store.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping, Sequence
 from functools import partial

@@ -5,8 +5,6 @@ stored. The tool may not prompt, runs outside any project, and is stopped if it 
 the audit log with their reason.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Paths of Windows, spelled for the configuration files of other programs."""
 
-from __future__ import annotations
-
 import ctypes
 import ntpath
 import sys

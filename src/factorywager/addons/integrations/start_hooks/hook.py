@@ -1,7 +1,5 @@
 """What `fw integrate` needs from the module of a start hook."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, cast
 

@@ -1,7 +1,5 @@
 """The programs and commands that both hooks treat specially. Each pattern means the same in Python and JavaScript."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _PACKAGE_MANAGERS: Final = (

@@ -1,7 +1,5 @@
 """`fw integrate python`: copy `factorywager_start.py` into a virtual environment, and make Python run it."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

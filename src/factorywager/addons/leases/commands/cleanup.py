@@ -3,8 +3,6 @@
 The next `fw run` that obtains a lease also does this automatically.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions

@@ -1,7 +1,5 @@
 """Shared by the `lease` commands: opening the ledger, and reporting revoked leases."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

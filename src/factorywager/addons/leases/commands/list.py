@@ -3,8 +3,6 @@
 The credentials themselves are not shown.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.addons.leases.lease_ledger import get_lease_id

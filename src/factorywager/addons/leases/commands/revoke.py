@@ -4,8 +4,6 @@ The command is not notified. Run `fw store lease list` to see the active leases.
 gone for good, use `--forget` to remove the lease from the list.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.addons.leases.lease_ledger import LeaseJournal, find_leases

@@ -1,7 +1,5 @@
 """The ``--json`` output of `push`."""
 
-from __future__ import annotations
-
 from typing import TypedDict
 
 from factorywager.addons.push.plan import Action, SkipReason

@@ -11,8 +11,6 @@ Exits with 22 if one of the profile's own secrets was skipped. With `--check`, e
 The Deploy guide is docs/guides/deploy.md.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing
 from itertools import product
 from typing import TYPE_CHECKING

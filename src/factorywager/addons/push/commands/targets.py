@@ -1,7 +1,5 @@
 """Turn the command line of `push` into targets: a new one, or those that earlier pushes recorded."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """The hosts: where a target leads, how its CLI lists, writes and deletes secrets, and which values it would change."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

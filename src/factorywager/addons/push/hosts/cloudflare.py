@@ -1,7 +1,5 @@
 """Cloudflare Workers, through wrangler."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import partial

@@ -1,7 +1,5 @@
 """Any other host, through a command of the user's."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.model.shell import join_arguments

@@ -1,7 +1,5 @@
 """Fly.io, through flyctl."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

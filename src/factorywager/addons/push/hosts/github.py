@@ -1,7 +1,5 @@
 """GitHub Actions, through gh."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, Any, Final, NamedTuple

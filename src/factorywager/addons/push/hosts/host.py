@@ -1,7 +1,5 @@
 """`Host`: what `fw push` needs to know about a hosting service's CLI."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeAlias

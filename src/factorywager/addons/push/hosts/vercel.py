@@ -4,8 +4,6 @@
 share a variable, resets its type on an update, and cannot tell it from a branch variable of the same name.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import TYPE_CHECKING, Any, Final

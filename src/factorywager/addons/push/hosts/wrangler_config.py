@@ -3,8 +3,6 @@
 Unlike `wrangler deploy`, they ignore a build's redirected configuration (.wrangler/deploy/config.json).
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Find the entries of a workspace's apps that one rotation covers."""
 
-from __future__ import annotations
-
 import re
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final

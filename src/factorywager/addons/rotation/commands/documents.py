@@ -1,7 +1,5 @@
 """The documents of `rotate` and `revoke`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, NotRequired, TypedDict
 
 from factorywager.cli.schemas import DryRun, Schema, Timestamp

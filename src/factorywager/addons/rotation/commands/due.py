@@ -1,7 +1,5 @@
 """`rotate --due` and `--plan`, which follow the manifest's schedule, and `--resume`, which `--due` runs first."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Sequence
 from contextlib import closing, suppress

@@ -1,7 +1,5 @@
 """The schedule that `rotate --due` and `--plan` follow: that of the command's folder, and those of its apps."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import TYPE_CHECKING
 

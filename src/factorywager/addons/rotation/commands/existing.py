@@ -1,7 +1,5 @@
 """`rotate --status`, `--resume` and `--undo`, for the rotations of the command's store and of the team file."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, TypeAlias
 

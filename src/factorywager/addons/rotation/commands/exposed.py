@@ -3,8 +3,6 @@
 Each value gets a rotation in the team file, which is held before it revokes the old value (`UNTIL_DEPLOYED`).
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final

@@ -4,8 +4,6 @@ There is no record of its own. The team file tells which values are still to rep
 file which old ones are still valid, and the push records which hosts still have them.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 

@@ -1,7 +1,5 @@
 """Find the hosts that may still have an old value of the team's entries, from this computer's push records."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The first step of `rotate --exposed`: choose how to replace each value, and start a rotation that is then held."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from functools import partial

@@ -1,7 +1,5 @@
 """`HostQuestion`: what a command does if a value would stop working while a host may use it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.addons.rotation.host_guard import HostGuard, join_labels

@@ -1,7 +1,5 @@
 """`rotate --leaked --all`: work through every secret after an incident."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """The menu that `rotate --exposed` and `rotate --leaked --all` show for each secret."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import CanceledError

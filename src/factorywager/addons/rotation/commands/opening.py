@@ -1,7 +1,5 @@
 """Set up `Rotations` for a command, also for the team file beside the command's store."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import closing, suppress

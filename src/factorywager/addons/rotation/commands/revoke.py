@@ -6,8 +6,6 @@ other issuers, it explains how to revoke the value and asks whether you have don
 changed.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 `secret revoke` does this for all of them, and `rotate --leaked` at its end for those that have leaked.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Sequence

@@ -23,8 +23,6 @@ After `fw team remove` or `fw team restrict`, `--exposed` replaces the values th
 It pushes them to your hosts, and revokes the old ones only after that. It too exits with 22 until it has finished.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import closing, suppress

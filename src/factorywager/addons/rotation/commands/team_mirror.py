@@ -1,7 +1,5 @@
 """`TeamMirror`: keeps the team file and the user's own copies in sync during a rotation."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, cast

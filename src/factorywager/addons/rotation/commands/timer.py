@@ -1,7 +1,5 @@
 """`rotate --install-timer`: schedule the rotation of a project's secrets when they are due."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

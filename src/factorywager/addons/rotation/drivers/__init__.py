@@ -4,8 +4,6 @@ An installed package adds one with an entry point in the group ``factorywager.dr
 (docs/guides/providers.md).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from contextlib import suppress

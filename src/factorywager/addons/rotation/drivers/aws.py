@@ -7,8 +7,6 @@ Secrets Manager rotates a secret with the account's rotation function. The entry
 password in it, or a different document or URL with the credentials.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """Manual rotation: the user creates a new value at its issuer, enters it, and revokes the old one."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.addons.rotation.driver import Facts, Means

@@ -18,8 +18,6 @@ revoke      and ``value``, ``valid``,        0: done
 Any other status means that the outcome is not known: the rotation stays where it is.  Each verb may be repeated.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar

@@ -1,7 +1,5 @@
 """Rotate a random value that no other system has to be told about, such as a session signing key."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -3,8 +3,6 @@
 The server needs no value from us, and a lost response loses nothing. But a value that it has replaced is gone.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from factorywager.addons.rotation.driver import Facts

@@ -4,8 +4,6 @@ The new public key is announced first, and its private key signs only when all r
 old one stays until the last token that it signed has expired.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Mapping

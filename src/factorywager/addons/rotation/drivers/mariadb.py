@@ -3,8 +3,6 @@
 The server receives hashes that are made here, by the account's own plug-in, so that its log shows no password.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from functools import partial

@@ -5,8 +5,6 @@ created by the server, with the policies, lifetime and metadata of the old one. 
 static role's password.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, Final

@@ -4,8 +4,6 @@ The server receives a verifier that is computed here, never the password, so its
 verifier is of the kind that the server is configured for, as with psql's password command.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from functools import partial

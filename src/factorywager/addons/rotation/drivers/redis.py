@@ -3,8 +3,6 @@
 The server gets hashes, so that neither MONITOR nor its log shows a password, and keeps them on its disk at once.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from hashlib import sha256
 from typing import Final

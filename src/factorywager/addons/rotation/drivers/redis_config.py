@@ -4,8 +4,6 @@ The command writes every user and module into the main configuration file.  If o
 from the command line, it is then defined twice, and the server refuses to start.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 import shlex

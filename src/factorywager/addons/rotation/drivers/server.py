@@ -4,8 +4,6 @@ The entry contains credentials and the server's address, as a URL, a connection 
 only a password, and the ``url`` option has the rest.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -4,8 +4,6 @@ The new line is a copy of the old one with the new key, so it keeps the same opt
 atomic. The user's ssh configuration is not read: another key in it would make every login check succeed.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

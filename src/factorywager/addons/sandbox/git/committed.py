@@ -1,7 +1,5 @@
 """Compares files with their committed versions."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

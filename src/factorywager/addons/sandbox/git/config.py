@@ -1,7 +1,5 @@
 """Reads, compares and edits git's configuration files. Git itself parses them, and only ever gets a copy."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Find a repository's private dotenv files, so that a sandbox can hide those of other projects."""
 
-from __future__ import annotations
-
 import os
 
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_example

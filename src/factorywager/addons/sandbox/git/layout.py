@@ -1,7 +1,5 @@
 """Finds a project's repository (gitrepository-layout(5)), without trusting files that a command may have written."""
 
-from __future__ import annotations
-
 import os
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The allow list of git settings that may leave the sandbox, because none of them makes git run a program."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

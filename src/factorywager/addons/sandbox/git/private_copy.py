@@ -5,8 +5,6 @@ sandbox's mount, which exposes the real file. But git follows a symbolic link be
 ``config`` is a link to ``factorywager/config``, and the sandbox has a private directory mounted on ``factorywager``.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 import time

@@ -4,8 +4,6 @@ These are new repositories and submodules, ``config.worktree``, and the files th
 ``.git`` and ``commondir``. Nothing is deleted: each file is kept under another name.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Collection, Iterator

@@ -1,7 +1,5 @@
 """The user's git settings in the sandbox: a generated ``~/.gitconfig`` with includes resolved and no credentials."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

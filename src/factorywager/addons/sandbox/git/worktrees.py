@@ -1,7 +1,5 @@
 """Linked worktrees that exist on only one side of the sandbox. Git on the other side would prune them."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from shlex import quote

@@ -1,7 +1,5 @@
 """Cargo's settings for the sandbox, with placeholders for its tokens."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Any, Final

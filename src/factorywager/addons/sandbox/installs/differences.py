@@ -1,7 +1,5 @@
 """Finds projects whose install would succeed in the sandbox, but with another result than outside."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """`DownloadBroker`: the broker of an install.  Its credentials allow downloads and nothing else."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

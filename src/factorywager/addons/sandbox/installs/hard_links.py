@@ -4,8 +4,6 @@ Outside the sandbox, pnpm and uv link files from a cache that all projects share
 would change it for every other project.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

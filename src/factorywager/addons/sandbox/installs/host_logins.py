@@ -3,8 +3,6 @@
 They open more than registries, so the command gets placeholders only for hosts that the user has named.
 """
 
-from __future__ import annotations
-
 from urllib.parse import unquote, urlsplit
 
 from factorywager.detection.login import decode_password

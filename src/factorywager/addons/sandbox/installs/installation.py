@@ -1,7 +1,5 @@
 """Works out which directories a package manager's command installs into."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

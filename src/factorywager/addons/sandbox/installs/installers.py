@@ -1,7 +1,5 @@
 """Which package manager a command is, and whether it would install something outside the sandbox."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence

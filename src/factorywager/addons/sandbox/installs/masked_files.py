@@ -1,7 +1,5 @@
 """The files in a project that an install must not read or change."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -3,8 +3,6 @@
 All of them also follow npm's settings, or some of those.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """The settings of npm and pnpm for the sandbox, with placeholders for their credentials."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

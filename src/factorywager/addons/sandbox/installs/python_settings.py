@@ -1,7 +1,5 @@
 """The settings of pip and uv for the sandbox, with placeholders for their credentials."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ A setting is *trusted* if it comes from the user: a file outside the project, a 
 trusted settings make a private address reachable, or decide where the user's credentials may go.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """`InstallSandbox`: what an install sees, and the environment that it gets."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence

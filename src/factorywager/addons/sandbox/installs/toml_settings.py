@@ -1,7 +1,5 @@
 """Copies of the user's TOML configuration, without comments, proxies and secrets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

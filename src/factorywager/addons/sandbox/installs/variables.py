@@ -1,7 +1,5 @@
 """The variables that an install inherits.  Everything that is not listed here stays outside."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

@@ -3,8 +3,6 @@
 Only the user's location and variables, and files above the project, can widen them.  Nothing in the project can.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The documents of `scan` and `prove`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal, NotRequired, TypedDict
 
 from factorywager.cli.schemas import Schema, Timestamp

@@ -5,8 +5,6 @@ so does a rename that git cannot recognize. All the history of a new branch is n
 a remote's name.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

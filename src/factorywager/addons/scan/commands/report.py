@@ -1,7 +1,5 @@
 """The text output of `scan`: a table of findings, advice, and everything that was skipped."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 

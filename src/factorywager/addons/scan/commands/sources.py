@@ -1,7 +1,5 @@
 """Choose the stores and the projects whose values `scan` and `prove` search for."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 

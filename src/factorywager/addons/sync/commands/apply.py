@@ -5,8 +5,6 @@ A secret that changed on both sides is a conflict, and neither side is modified.
 undo the last sync.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """Code shared by the ``sync`` commands: their options, opening the remote, and displaying a plan."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager

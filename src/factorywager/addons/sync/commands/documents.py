@@ -1,7 +1,5 @@
 """The documents of the `sync` commands, `team push` and `team pull`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict
 
 from factorywager.addons.sync.one_way import Verdict

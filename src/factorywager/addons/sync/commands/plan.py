@@ -5,8 +5,6 @@ Remotes are declared in the manifest as `[sync.NAME]`. Only values that changed 
 fails if either side has changed since.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING
 

@@ -8,8 +8,6 @@ It lists the changes and asks for confirmation. In a script, pass the names, or 
 pull before `fw run`, which reads the team file directly.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.addons.sync.one_way import Transfer

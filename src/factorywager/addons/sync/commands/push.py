@@ -8,8 +8,6 @@ It lists the changes and asks for confirmation. In a script, pass the names, or 
 At a monorepo's root it covers the apps too, but `--yes` alone shares none of their new secrets.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.addons.sync.one_way import Transfer

@@ -3,8 +3,6 @@
 This command does not contact the remotes. Use `fw store sync --dry-run` to see pending changes.
 """
 
-from __future__ import annotations
-
 import os
 from datetime import datetime
 from typing import TYPE_CHECKING

@@ -8,8 +8,6 @@ on the next run, and a sync can be undone for 30 days.
 side has changed since.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from factorywager.cli.options import CommonOptions, flag, option, parse_output_path

@@ -1,7 +1,5 @@
 """One plan of `fw team push` or `fw team pull` for a folder and the apps below it."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import TYPE_CHECKING
 

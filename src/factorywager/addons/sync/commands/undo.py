@@ -3,8 +3,6 @@
 A sync can be undone for 30 days. Secrets that have changed since then are skipped.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import TYPE_CHECKING
 

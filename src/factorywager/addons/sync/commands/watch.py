@@ -5,8 +5,6 @@ remote is unreachable, the command keeps retrying. With `--json`, it prints one 
 changes.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from functools import partial

@@ -6,8 +6,6 @@ q to quit. Every action shows the command that it runs, and asks before changing
 With a screen reader, use `fw status --all`, which prints the same findings as plain text.
 """
 
-from __future__ import annotations
-
 import os
 
 from factorywager.cli.options import CommonOptions

@@ -8,8 +8,6 @@ The format is the one used by transparency logs (c2sp.org/tlog-checkpoint). `fw 
 that verifies the signature.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.audit_log import find_log

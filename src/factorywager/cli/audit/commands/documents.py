@@ -1,7 +1,5 @@
 """The ``--json`` output types of the `audit` commands."""
 
-from __future__ import annotations
-
 from typing import Annotated, TypedDict
 
 from factorywager.cli.schemas import DryRun, Schema, Timestamp

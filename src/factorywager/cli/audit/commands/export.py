@@ -4,8 +4,6 @@ With `--cursor`, each export continues where the last one stopped. The cursor fi
 printed, so an interrupted export is repeated and no record is lost. A repeated record keeps its number.
 """
 
-from __future__ import annotations
-
 from socket import gethostname
 from typing import Final
 

@@ -3,8 +3,6 @@
 Existing records are kept and can still be verified. `fw audit on` resumes the same log, which shows when it was off.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions

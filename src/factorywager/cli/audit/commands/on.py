@@ -8,8 +8,6 @@ If an operation cannot be logged, for example because the disk is full, it still
 were missed. With `--required`, the operation fails instead.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions, flag

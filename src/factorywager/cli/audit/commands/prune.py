@@ -4,8 +4,6 @@ A file is deleted if all its records are older than WHEN. The deletion is itself
 still be verified and compared with earlier checkpoints.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.audit_log import find_log_and_seed

@@ -4,8 +4,6 @@ Prints a count for each clause, followed by the result of `fw audit verify`. Thi
 cannot show that an organization is compliant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 

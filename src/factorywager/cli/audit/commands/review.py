@@ -4,8 +4,6 @@ Lists failures, new programs, a program's first use of a secret, and access at u
 `--since` define what is normal.
 """
 
-from __future__ import annotations
-
 import os
 from datetime import UTC, datetime
 from time import time

@@ -12,8 +12,6 @@ reading it, and the result `missing` means that the secret was not found. `(hint
 suggest a name or give a warning.
 """
 
-from __future__ import annotations
-
 import os
 from datetime import UTC, date, datetime
 from functools import partial

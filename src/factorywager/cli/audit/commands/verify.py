@@ -7,8 +7,6 @@ Checkpoints in OpenBao are fetched automatically.
 The exit status is 14 if there is a problem that has not been acknowledged with `--accept`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.audit.display import format_verdict_lines

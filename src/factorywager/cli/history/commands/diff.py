@@ -4,8 +4,6 @@ By default, the current version is compared with the previous one. Values are co
 documents and URLs field by field. Equal values have the same fingerprint, here and in the output of `fw scan`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.naming import resolve_for_reading

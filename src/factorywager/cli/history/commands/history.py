@@ -4,8 +4,6 @@ Use `fw get NAME --version VERSION` to print a version, `fw secret diff` to comp
 back. The vault records every change. In the system keyring, only changes made by FactoryWager are recorded.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.history.versions import list_versions

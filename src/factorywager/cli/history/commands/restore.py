@@ -4,8 +4,6 @@ The restored value is saved as a new version, so running `fw secret restore NAME
 backup file, use `fw store restore`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.history.versions import restore_version

@@ -6,8 +6,6 @@ rules yet, as after `fw set`. To change an existing declaration, edit its `[secr
 `fw project remove`.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Any
 

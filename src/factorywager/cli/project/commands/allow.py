@@ -14,8 +14,6 @@ With `--shell`, the shell hook (`fw hook`) loads the project's variables when yo
 that you start there gets the secrets. This choice is yours alone, and is not written to the manifest.
 """
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 

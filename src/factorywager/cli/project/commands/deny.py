@@ -5,8 +5,6 @@ repository's secrets, or load variables into your shell. A shell that has alread
 prompt.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions, ProjectOptions

@@ -1,7 +1,5 @@
 """The ``--json`` output types of the `project` commands."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict, get_args
 
 from factorywager.cli.documents import Status

@@ -5,8 +5,6 @@ such as other profiles. Also lists the sources that were searched, the file and 
 declaration, and which commands receive the variable. The value is never printed, prompted for or generated.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from factorywager.cli.options import ReadingOptions, argument, flag

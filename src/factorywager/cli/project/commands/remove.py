@@ -5,8 +5,6 @@ command lists the stored values that remain, and how to delete them. To remove b
 `fw delete NAME --undeclare`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING

@@ -5,8 +5,6 @@ variables instead, from which other tools can generate types. With `--documents`
 `--json` output.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import ProjectOptions, flag

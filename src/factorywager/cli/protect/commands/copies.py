@@ -1,7 +1,5 @@
 """List the plaintext copies of a secret that `protect` cannot remove."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Create a protection key, add a way to unlock it, and replace it."""
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Sequence

@@ -15,8 +15,6 @@ passphrase.
 passphrase, or with the recovery sheet if you have lost it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

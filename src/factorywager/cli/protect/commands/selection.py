@@ -1,7 +1,5 @@
 """Select the entries that `protect` changes, and find the other locations that hold the same variables."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@ the same name. If the target already has a different value, you are asked before
 question. In a project, a TARGET such as NEW_TOKEN becomes a variable, as with `fw set`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.naming import resolve_for_reading

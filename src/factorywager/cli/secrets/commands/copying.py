@@ -1,7 +1,5 @@
 """Choose a clipboard, copy a value to it, and leave a helper process running that clears it."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping

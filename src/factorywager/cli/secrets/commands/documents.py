@@ -1,7 +1,5 @@
 """The ``--json`` output types of the commands for individual secrets."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, NotRequired, TypedDict, get_args
 
 from factorywager.cli.documents import KeyringLibrary

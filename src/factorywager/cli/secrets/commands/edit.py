@@ -9,8 +9,6 @@ asked before a private file on disk is used. vim, nano, emacs and VS Code are st
 keeping their own copies.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from typing import TYPE_CHECKING

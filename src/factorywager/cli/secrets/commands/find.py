@@ -4,8 +4,6 @@ You can use a reference wherever a name is expected, for example `fw get "$(fw s
 case and accents, and treats `_` and `-` as equal. In a project, it also matches variable names and descriptions.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.naming import list_declarations

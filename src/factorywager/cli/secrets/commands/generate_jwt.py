@@ -3,8 +3,6 @@
 An existing key is only replaced with `--force`, because replacing it invalidates every token that it signed.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

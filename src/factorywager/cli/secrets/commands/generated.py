@@ -1,7 +1,5 @@
 """`store_generated`: store a random value, which is shown only if the user asks for it."""
 
-from __future__ import annotations
-
 import os
 import string
 import warnings

@@ -1,7 +1,5 @@
 """Print the token that `fw store-token` stored, for example for `TOKEN=$(fw get-token)`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.results import Result

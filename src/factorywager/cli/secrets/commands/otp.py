@@ -4,8 +4,6 @@ The secret must contain the `otpauth://` URL from the site's QR code, or the bas
 Steam's codes are supported too. At a terminal, a note shows how long the code remains valid.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from typing import TYPE_CHECKING

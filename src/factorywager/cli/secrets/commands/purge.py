@@ -7,8 +7,6 @@ rotations and syncs can no longer be undone.
 To find plaintext copies, run `fw scan` first: it cannot search for a value that has been purged.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.changes.reference_warnings import warn_of_referring_files

@@ -2,8 +2,6 @@
 the old name.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, NamedTuple
 

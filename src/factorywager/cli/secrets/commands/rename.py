@@ -12,8 +12,6 @@ already, only the selected profile's is replaced. For any other TARGET, you get 
 edited by `fw secret migrate`, still uses the old name.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.naming import resolve_for_changing

@@ -1,7 +1,5 @@
 """What `fw secret move` does for a variable: every profile keeps its value under the new name, or nothing changes."""
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 

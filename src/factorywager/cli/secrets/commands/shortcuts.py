@@ -1,7 +1,5 @@
 """Choose the service for the secrets with fixed names: the API token, the signing key and the database credentials."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 

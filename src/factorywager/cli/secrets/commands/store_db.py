@@ -7,8 +7,6 @@ At a terminal you are prompted for missing arguments, and asked before different
 `--yes`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.api import database

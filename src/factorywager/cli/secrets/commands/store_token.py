@@ -3,8 +3,6 @@
 Omit TOKEN to type it at a hidden prompt or to pipe it in. A different token is replaced as with `fw set`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.naming import resolve_fixed_name

@@ -4,8 +4,6 @@ A secret with conflicting values cannot be read until the conflict is resolved. 
 new value with `fw set --store team`. For a secret of another profile, add `--profile`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.entries.naming import list_candidates

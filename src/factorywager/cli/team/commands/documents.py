@@ -1,7 +1,5 @@
 """Types of the `team` commands' ``--json`` output."""
 
-from __future__ import annotations
-
 from typing import Annotated, TypedDict
 
 from factorywager.cli.schemas import DryRun, Schema, Timestamp

@@ -4,8 +4,6 @@ The first run generates a private key and stores it in your keyring, or in the v
 an existing age or SSH key instead, set FACTORYWAGER_TEAM_IDENTITY_FILE to its path.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions

@@ -11,8 +11,6 @@ Exits with 22 if the member is also in a restricted profile that you are not in.
 command again.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import argument

@@ -4,8 +4,6 @@ Intact lines are not changed, and a missing file is restored whole. If anything 
 and exits with status 14.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions

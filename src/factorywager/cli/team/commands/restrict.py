@@ -7,8 +7,6 @@ To change the profile's members later, or to add a server's key, use `fw team ad
 `--profile`. If the command is interrupted, run it again.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

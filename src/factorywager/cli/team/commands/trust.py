@@ -8,8 +8,6 @@ It shows the differences, including who could read what you store from now on, a
 `--yes`. No team file is changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

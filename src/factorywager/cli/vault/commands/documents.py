@@ -1,7 +1,5 @@
 """Types of the `vault` commands' ``--json`` output."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, TypedDict
 
 from factorywager.cli.schemas import DryRun, Schema

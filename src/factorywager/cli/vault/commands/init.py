@@ -8,8 +8,6 @@ sealed       an entry in the system keyring
 after a Python update instead of one for each secret. Other secrets stay in the keyring, where Bun reads them.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from factorywager.cli.intent import Intent

@@ -3,8 +3,6 @@
 This removes the vault's key from the kernel keyring.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions

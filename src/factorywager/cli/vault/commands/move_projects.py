@@ -1,7 +1,5 @@
 """`vault init --move-projects`: show the plan, ask, and move the projects' secrets."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from contextlib import closing, suppress

@@ -3,8 +3,6 @@
 The old key cannot open the rekeyed vault, but it still opens earlier copies of the vault's files.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions, option, parse_output_path

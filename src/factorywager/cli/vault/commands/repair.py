@@ -4,8 +4,6 @@ Also repairs the data kept next to the vault: previous versions, and the records
 leaks. Damaged files are moved to the `damaged` directory. The exit status is 14 if anything was lost.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions, flag

@@ -1,7 +1,5 @@
 """Show the vault's location, key mode and lock state, without prompting."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

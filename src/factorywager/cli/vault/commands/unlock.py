@@ -3,8 +3,6 @@
 Linux only: the key is held in the kernel keyring until it expires or you run `fw store lock`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.options import DryRunOptions, option

@@ -4,8 +4,6 @@ A record that was changed, removed, inserted or moved leaves a line with a wrong
 at the next valid line, which is possible because each line contains its number, and any number's key can be derived.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property

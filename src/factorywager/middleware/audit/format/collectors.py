@@ -3,8 +3,6 @@
 Every format contains the log's identity and the record's number, so that a collector can detect duplicates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from json import dumps

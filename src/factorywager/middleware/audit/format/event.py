@@ -1,7 +1,5 @@
 """`AuditEvent`: an audit record with its decrypted names and its process, as exported to log collectors."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 

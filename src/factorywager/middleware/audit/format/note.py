@@ -9,8 +9,6 @@ The forms are tlog-checkpoint and signed-note of https://c2sp.org, which transpa
     — factorywager/7c1e55d09ab24f36 rx9O4v0l…=
 """
 
-from __future__ import annotations
-
 from binascii import Error, a2b_base64, b2a_base64
 from hashlib import sha256
 from typing import Final, NamedTuple

@@ -7,8 +7,6 @@ Keys are derived in batches called strides: one call of SHAKE256 (FIPS 202) yiel
 seed of the next stride. So a distant record's key can be derived in few steps, even if earlier records are lost.
 """
 
-from __future__ import annotations
-
 from hashlib import shake_256
 from typing import Final
 

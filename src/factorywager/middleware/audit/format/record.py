@@ -9,8 +9,6 @@ is a plain object. ``code`` is a keyed BLAKE2b over the file's bytes from the pr
 so each record authenticates all earlier ones.
 """
 
-from __future__ import annotations
-
 from binascii import Error, a2b_base64, b2a_base64
 from collections.abc import Mapping, Sequence
 from hashlib import blake2b, shake_256

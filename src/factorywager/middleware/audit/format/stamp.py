@@ -3,8 +3,6 @@
 To rely on a stamp, check its signature with ``openssl ts -verify`` and the authority's certificate.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 _SHA256: Final = bytes.fromhex("300d06096086480165030402010500")  # AlgorithmIdentifier (RFC 5754, section 2)

@@ -1,7 +1,5 @@
 """`LogState`: what is needed to write the next audit record. It is one block of bytes, rewritten for each record."""
 
-from __future__ import annotations
-
 import struct
 from binascii import crc32
 from types import MappingProxyType

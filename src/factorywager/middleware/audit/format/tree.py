@@ -1,7 +1,5 @@
 """`MerkleTree`: the Merkle tree hash of RFC 6962, section 2.1, computed incrementally over the records."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from hashlib import sha256
 from typing import Final

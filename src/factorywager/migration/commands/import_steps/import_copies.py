@@ -1,7 +1,5 @@
 """The first step of `fw import` in a workspace: give each copied app its own secrets."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Run the migrations of one `import`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.cli.terminal import progress as line

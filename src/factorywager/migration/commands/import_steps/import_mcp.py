@@ -1,7 +1,5 @@
 """`import` of MCP configuration files."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator, Sequence

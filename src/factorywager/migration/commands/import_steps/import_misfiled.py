@@ -4,8 +4,6 @@ The entries are copied and compared before any is deleted, and the manifest is w
 loses nothing, `check` goes on warning, and the same command finishes the job.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Finish or undo an interrupted migration of the files that `import` is about to read."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 from contextlib import closing

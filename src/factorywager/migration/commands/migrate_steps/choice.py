@@ -1,7 +1,5 @@
 """`choose_values`: select the values to migrate, from the command's options or by asking at a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple

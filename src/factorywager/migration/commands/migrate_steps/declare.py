@@ -1,7 +1,5 @@
 """Plan a migration's manifest changes: which variables are already declared, and which `--declare` adds."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple

@@ -1,7 +1,5 @@
 """`find_destination`: choose the service and project in which `migrate` stores the values."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

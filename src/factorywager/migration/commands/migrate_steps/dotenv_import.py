@@ -1,7 +1,5 @@
 """Hand a project's dotenv files to `import`, which alone knows how their loaders read them."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any

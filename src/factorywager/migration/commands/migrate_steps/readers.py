@@ -1,7 +1,5 @@
 """Warn about the programs that read a file that `migrate` changes, or offer a credential helper."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """Advice that `migrate` prints on how to start programs once their `.env` file no longer has the values."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

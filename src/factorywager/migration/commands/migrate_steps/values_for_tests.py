@@ -1,7 +1,5 @@
 """Find the variables for which tests have their own value. Only after an import does `fw run` leave those to them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Container, Iterator, Sequence
 from functools import cache

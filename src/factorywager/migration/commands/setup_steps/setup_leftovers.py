@@ -1,7 +1,5 @@
 """Name the dotenv files that a pull has left in the former folder of an app. Git moves no file that it ignores."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The part of `fw setup` that brings a member's dotenv lines up to date with the team; see `team_lines`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING

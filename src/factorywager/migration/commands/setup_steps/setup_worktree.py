@@ -1,7 +1,5 @@
 """The part of `fw setup` that gives a new git worktree the main one's dotenv files, which have no secrets."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing

@@ -4,8 +4,6 @@ It writes the files, then the manifest, and deletes the stored values last. So a
 same command finishes the job.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`import --undo --all`: write what `run` delivers into the project's files, then remove what the imports have made."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Sequence

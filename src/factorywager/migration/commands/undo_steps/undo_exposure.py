@@ -1,7 +1,5 @@
 """Warn before `import --undo` writes secrets into a file that git would commit."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

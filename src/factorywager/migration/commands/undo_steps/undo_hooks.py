@@ -4,8 +4,6 @@ That also ends `fw allow --shell`, whose settings would override the restored fi
 The Node hook serves every checkout, so it stays on.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """`import --undo`: choose a project's imports, undo the latest one, and find out what remains in the store."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Container, Mapping, Sequence

@@ -1,7 +1,5 @@
 """`UndoReport`: what `import --undo` has restored, and what remains."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast

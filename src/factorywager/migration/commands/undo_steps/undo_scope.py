@@ -1,7 +1,5 @@
 """The options of `import --undo`, and the imports that it is about."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 

@@ -1,7 +1,5 @@
 """Find the stored values that an undo may leave in no file."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError

@@ -1,7 +1,5 @@
 """Warn of a secret with ``$`` that another line is built from, for `import` and for the commands that store one."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.project.dotenv.values import list_built_lines

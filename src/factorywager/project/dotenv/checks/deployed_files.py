@@ -1,7 +1,5 @@
 """Name the committed dotenv lines that spoil a secret on a server, where the app's loader reads them without `fw`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path

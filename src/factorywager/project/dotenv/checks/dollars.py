@@ -3,8 +3,6 @@
 A plain variable cannot be escaped, because a program that starts without that loader would get the backslash.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

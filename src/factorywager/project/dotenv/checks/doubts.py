@@ -1,7 +1,5 @@
 """Name the lines for which a command may give another value than the project's loaders do, or none."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 

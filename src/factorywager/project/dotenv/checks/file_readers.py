@@ -1,7 +1,5 @@
 """For a line of ``.env`` that does not yield, find what may take it in place of a profile's value, and the way out."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

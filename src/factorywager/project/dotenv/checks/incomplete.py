@@ -3,8 +3,6 @@
 It is not completed. A nested run would build it again from the files, and turn ``make DB=test`` into development's URL.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final
 

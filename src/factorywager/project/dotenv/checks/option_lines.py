@@ -1,7 +1,5 @@
 """Warn of a ``NODE_OPTIONS`` or ``RUBYOPT`` line that a loader ignores, because a preload needs that variable."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Warn of the files that also set a secret's variable, and whose value `fw run` may override."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING

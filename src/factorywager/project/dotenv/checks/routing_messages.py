@@ -1,7 +1,5 @@
 """The messages about variables that a program gets directly, or that are left to its loader."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 

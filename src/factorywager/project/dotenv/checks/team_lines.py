@@ -4,8 +4,6 @@ A *typed* line has a plaintext value for a secret that the team shares. A *retir
 renamed or deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, closing, suppress
 from functools import partial

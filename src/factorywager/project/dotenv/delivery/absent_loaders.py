@@ -1,7 +1,5 @@
 """Leave no value to a loader that will not run: the project has removed it, or `fw run` stands in its place."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

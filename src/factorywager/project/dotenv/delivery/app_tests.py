@@ -1,7 +1,5 @@
 """Keep a monorepo's shared secrets from the tests of an app that has its own values, but no manifest."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

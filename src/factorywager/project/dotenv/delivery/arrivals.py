@@ -4,8 +4,6 @@
 another app needs a different value, Turborepo drops it, or the app's loader reads only the file.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property, partial

@@ -1,7 +1,5 @@
 """Find the projects that have imported the dotenv files which an app loads from other packages."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING

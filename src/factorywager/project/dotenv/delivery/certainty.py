@@ -1,7 +1,5 @@
 """Tell whether a choice between the stored value and a file's is right for the whole command, and needs no message."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING

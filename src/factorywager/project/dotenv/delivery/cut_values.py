@@ -1,7 +1,5 @@
 """Warn of a plain variable that a loader may cut at its ``$``, or refuse the command where that is certain."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path

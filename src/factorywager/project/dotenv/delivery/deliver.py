@@ -1,7 +1,5 @@
 """`deliver`: the one way from a project's values to a program's variables. `delivery` defines the terms."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Mapping
 from itertools import chain

@@ -1,7 +1,5 @@
 """Set the variables that one folder's dotenv files need, for the project or a member. `delivery` defines the terms."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@
 ``followEdits`` in preload.cjs reads the variable that this module makes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -6,8 +6,6 @@
 - ``FW_FOREMAN_FILES`` has the files whose lines lose, one on each line. A file such as ``.env.test`` still wins.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final

@@ -4,8 +4,6 @@
 reads it again, so such a stale variable always gets its value, where `fw run` may leave it to a loader.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 The library takes the place of a loader, and nothing else may be left to read that loader's files.
 """
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """`LibraryLines`: the values that the files of `library_files` give a program, the same for `load` and `resolve`."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Give `resolve` and the settings classes the values that `load` takes from further files, such as ``.env.test``."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Deliver the secrets of a monorepo's members to a command at its root. `delivery` defines the terms."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing

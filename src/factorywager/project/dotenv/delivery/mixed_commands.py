@@ -1,7 +1,5 @@
 """Stop a command that starts both tests and the app, if one variable would have to have a value for each."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Keep the settings that another package has loaded from ``.env`` from overriding a selected profile."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from typing import TYPE_CHECKING

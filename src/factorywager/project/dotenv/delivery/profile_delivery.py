@@ -1,7 +1,5 @@
 """Take the selected profile's values to the loaders of each folder, and report those that may not arrive."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING

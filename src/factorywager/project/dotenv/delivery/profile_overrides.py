@@ -8,8 +8,6 @@ make, foreman                           see `make` and `foreman`
 ======================================  ================================================
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Read a dotenv file as ``load_dotenv()`` does, but never take a reference for a value."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Callable

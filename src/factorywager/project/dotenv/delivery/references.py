@@ -1,7 +1,5 @@
 """Give the variable of a ``${FW_…}`` reference the text from which a folder's loaders make the secret."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """`Delivery`: what a program gets from a project whose dotenv files were imported."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Choose the settings that a program gets as plain variables. `delivery` defines the terms."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Such a variable is *stale*: it is empty, has a reference's text, or is built from one of those.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING

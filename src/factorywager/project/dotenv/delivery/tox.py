@@ -1,7 +1,5 @@
 """``TOX_OVERRIDE``, which makes tox pass variables on to its commands without a change to its configuration."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ Such a secret was imported on another git branch: the untracked dotenv file has 
 branch does not know it.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError

@@ -1,7 +1,5 @@
 """Find the apps of a monorepo that have no manifest, and whose plaintext ``.env`` has a value of its own."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 Nothing shows whether the loader that `load` replaces read such a file, so no value is always right.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 A loader such as Viper reads only that file, and `fw run` has the profile's values in the environment.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from factorywager.project.dotenv.overriding import can_forward_variables

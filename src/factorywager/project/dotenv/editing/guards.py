@@ -4,8 +4,6 @@ A guard has a variable of its own, which `run` sets to nothing.  podman-compose 
 python-dotenv, which would lose the secret in ``${FW_KEY_…?message}``, but takes a separate guard for an empty text.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final

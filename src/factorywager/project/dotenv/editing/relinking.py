@@ -3,8 +3,6 @@
 Only the loader knows which files a command loads, so only a reference preserves the precedence between the two values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Add, replace and remove the comments and references of a dotenv file.  No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """The edits that a start makes by itself. A file stays as it is unless it is the user's own, and can be written."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import suppress

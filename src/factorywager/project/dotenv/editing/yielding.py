@@ -1,7 +1,5 @@
 """Rewrite a setting's line so that it yields to a profile, and put its literal back."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """Classify dotenv files by their names.  No I/O."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The comment at the top of a dotenv file whose secrets are in the store.  No I/O."""
 
-from __future__ import annotations
-
 import re
 from codecs import BOM_UTF8
 from typing import Final

@@ -14,8 +14,6 @@ A *yielding line* is a setting that gives way to a profile. Only a start with th
 Every `run` reads the index, so it uses one regular expression.  `formats.dotenv` is the full parser.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, Final, Literal

@@ -3,8 +3,6 @@
 Only `import` decides by such a name.  It records the result under ``[dotenv]``, where every other command finds it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Final

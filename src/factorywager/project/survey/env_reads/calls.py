@@ -1,7 +1,5 @@
 """PHP, Java, Kotlin, C#, Rust, Elixir and Prisma: calls such as ``getenv("NAME")`` with a literal name."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Compose files: ``${NAME}`` in values, and variables passed through by name (Compose specification, 12 and 5)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final

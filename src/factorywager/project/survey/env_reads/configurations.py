@@ -1,7 +1,5 @@
 """Configuration in which a framework replaces variables: Spring's ``${NAME:default}``, Symfony's ``%env(NAME)%``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """One read of an environment variable in source code, and the variables that every program has."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final, NamedTuple
 

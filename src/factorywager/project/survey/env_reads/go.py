@@ -1,7 +1,5 @@
 """Go: ``os.Getenv``, ``os.LookupEnv``, ``os.ExpandEnv``, the tags of structs, and the options of command lines."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """JavaScript and TypeScript: ``process.env``, ``import.meta.env``, ``Bun.env``, ``Deno.env.get``, SvelteKit."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

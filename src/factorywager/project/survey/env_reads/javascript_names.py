@@ -1,7 +1,5 @@
 """Resolve ``process.env[name]`` where ``name`` is a constant, a loop variable or a parameter."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Choose the function that finds environment reads in a file, by its name or its ``#!`` line."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from importlib import import_module

@@ -3,8 +3,6 @@
 `find_notebook_reads` reads the code cells of Jupyter notebooks (nbformat 4).
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

@@ -1,7 +1,5 @@
 """Resolve ``os.environ[name]`` where ``name`` is a parameter or a loop variable."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TypeAlias

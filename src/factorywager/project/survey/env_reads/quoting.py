@@ -5,8 +5,6 @@ pattern can match ``ENV["…"]`` and read the name from the original text.  Inte
 kept, because it runs.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from functools import cache

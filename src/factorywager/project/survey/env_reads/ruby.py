@@ -1,7 +1,5 @@
 """Ruby: ``ENV["NAME"]``, ``ENV.fetch``, ``ENV.values_at``, …; and the same in Rails' templates (ERB)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -4,8 +4,6 @@ A variable's name is the prefix plus the field's name.  With a nested delimiter,
 appended (pydantic-settings, "Parsing environment variable values").
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple

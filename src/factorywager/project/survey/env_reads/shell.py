@@ -1,7 +1,5 @@
 """Find the variables that a shell script reads (``$NAME``, ``${NAME…}``) without first assigning them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -3,8 +3,6 @@
 An import gets any variable of the environment. The plugin replaces ``process.env.NAME`` only if a file has its line.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

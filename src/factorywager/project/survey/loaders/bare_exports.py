@@ -4,8 +4,6 @@ If that is nothing, the shell runs ``export`` without arguments, which prints th
 reference, the variable gets that text, because a shell does not expand the output of a command.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Find the bundler settings that copy the whole environment into the code that browsers download."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

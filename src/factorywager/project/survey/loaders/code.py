@@ -1,7 +1,5 @@
 """Find the calls in source code that load dotenv files."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Find the commands and the settings of task runners that load dotenv files."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Find how Compose files use dotenv files."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

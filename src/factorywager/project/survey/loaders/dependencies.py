@@ -1,7 +1,5 @@
 """Find the frameworks and dotenv libraries that a project depends on."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """Find the dotenv files that `firebase deploy` uploads as the environment of Cloud Functions."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from typing import Final

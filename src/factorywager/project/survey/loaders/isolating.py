@@ -4,8 +4,6 @@ Parcel always does. Nx does before a task, to unset each variable of the root's 
 A variable that it cannot match wins over a project's own ``.env`` and ``.env.test``.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator

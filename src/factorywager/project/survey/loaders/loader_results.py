@@ -1,7 +1,5 @@
 """Find code that uses what its loader returns. That result has only the file's lines, and a comment is none."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final

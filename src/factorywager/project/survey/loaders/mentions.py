@@ -1,7 +1,5 @@
 """Find lines of scripts, code and configuration that use a dotenv file other than through a known loader."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

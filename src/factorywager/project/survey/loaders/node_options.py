@@ -1,7 +1,5 @@
 """Find what overwrites ``NODE_OPTIONS``, and so drops the Node hook and the preload that expands references."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable

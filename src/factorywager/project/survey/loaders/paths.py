@@ -1,7 +1,5 @@
 """Work out which dotenv files an expression in source code names, without running it."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

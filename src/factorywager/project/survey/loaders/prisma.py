@@ -1,7 +1,5 @@
 """Find the files that Prisma loads. It expands only ``${NAME}``, and has no escape for ``$``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """`find_uses`: read a repository's files and collect every place that loads a dotenv file."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

@@ -4,8 +4,6 @@ The plugin gives functions only the names that a dotenv file sets.  So a secret 
 service's configuration passes it on by itself, or keeps it from the functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

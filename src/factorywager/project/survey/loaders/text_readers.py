@@ -1,7 +1,5 @@
 """Decide whether a line that mentions a dotenv file reads it as text, and so misses the moved secrets."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

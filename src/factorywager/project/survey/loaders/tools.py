@@ -1,7 +1,5 @@
 """`Tool`: the name of a program in messages. Its row in `LOADERS` says how it reads a file."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final, NamedTuple

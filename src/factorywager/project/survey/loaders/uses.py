@@ -1,7 +1,5 @@
 """`LoaderUse` records a place that loads dotenv files, and `Caveat` what `fw run` cannot serve there."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from .tools import Tool

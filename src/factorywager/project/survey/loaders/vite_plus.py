@@ -1,7 +1,5 @@
 """Find the files that the cached tasks of Vite+ load. Such a task gets only the variables that it lists."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence

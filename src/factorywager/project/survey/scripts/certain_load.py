@@ -1,7 +1,5 @@
 """Decide whether the script that the user has typed always loads a dotenv file. No condition is evaluated."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Split a command into the steps that it runs. The scripts of package.json replace the package manager's call."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Find the variables that a command line takes from its environment before any dotenv loader has run."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Split a call of Docker Compose into its own options and its subcommand."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Detect a command that only builds with Next.js or Vite, and whether their code opens another mode's file."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

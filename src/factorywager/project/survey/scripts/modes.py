@@ -4,8 +4,6 @@ Most commands do not show their mode, so no reference depends on this.  It only 
 variable unset, and it errs towards test mode: tests must not get the development database.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Mapping, Sequence

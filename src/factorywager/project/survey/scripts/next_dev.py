@@ -4,8 +4,6 @@ That of Next.js follows the edits of ``.env``, but a variable that is set wins o
 regular expression, because the daemon would compile it again for each start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Find the scripts of a package.json that a package manager's command line runs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Tell what kind of program each step of a command is: a test runner, a linter, or one that runs the app."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

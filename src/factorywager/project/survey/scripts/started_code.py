@@ -1,7 +1,5 @@
 """Collect the text of the package scripts, recipes and shell scripts that a command starts."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

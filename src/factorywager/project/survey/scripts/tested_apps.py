@@ -1,7 +1,5 @@
 """Find the apps of a monorepo that a command leaves out, and the files in which apps have values for their tests."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

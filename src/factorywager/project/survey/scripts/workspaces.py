@@ -1,7 +1,5 @@
 """Detect a command that runs only in the packages of a monorepo, and not at its root."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence

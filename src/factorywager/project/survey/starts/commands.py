@@ -1,7 +1,5 @@
 """Find the commands of scripts and READMEs that hand the app to Docker or to a process manager."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Find the Compose services that mount or copy a dotenv file, and the Compose files that use its variables."""
 
-from __future__ import annotations
-
 import os
 import posixpath
 import re

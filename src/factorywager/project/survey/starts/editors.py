@@ -1,7 +1,5 @@
 """Find the run configurations of editors, and dev containers."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

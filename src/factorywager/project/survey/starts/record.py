@@ -1,7 +1,5 @@
 """`BrokenStart`: a way of starting the app that will miss the moved secrets, and what to do about it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection
 from typing import NamedTuple

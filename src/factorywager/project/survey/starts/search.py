@@ -1,7 +1,5 @@
 """`find_broken_starts`: collect the ways of starting from all files of a repository."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Find the servers that start the app by themselves: systemd, Quadlet, Supervisor, pm2 and PHP's."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator

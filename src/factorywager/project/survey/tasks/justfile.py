@@ -1,7 +1,5 @@
 """Read the recipes of a justfile, and the defaults in ``env("NAME", "…")`` that each of them uses."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

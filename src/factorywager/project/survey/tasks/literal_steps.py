@@ -1,7 +1,5 @@
 """List the steps of a make target or a shell script that does nothing but run its lines as they are written."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Final

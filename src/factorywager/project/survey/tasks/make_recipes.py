@@ -1,7 +1,5 @@
 """Find the commands that a call of make runs."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

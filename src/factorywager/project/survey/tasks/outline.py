@@ -4,8 +4,6 @@ Parsing would nearly double the instructions of ``fw run -- task dev``. A word t
 the tasks that `task_runners` would find.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`Task`: a task of a Taskfile or a recipe of a justfile, as far as it decides which value tests get."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase

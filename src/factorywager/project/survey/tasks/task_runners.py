@@ -3,8 +3,6 @@
 The result decides both whether the command runs tests, and whose values in such a file apply to it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

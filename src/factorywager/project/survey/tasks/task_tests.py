@@ -1,7 +1,5 @@
 """Decide whether the tasks that a command starts make it a test run."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Read the tasks of a Taskfile, and their ``env``, which beats its dotenv files but not the environment."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence

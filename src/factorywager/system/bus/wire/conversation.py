@@ -5,8 +5,6 @@ Nothing here touches a socket: `Router.send` returns bytes to write, `Router.rec
 Source: D-Bus Specification 0.43, "Message Format" and "Message Bus Messages".
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Any, Final

@@ -7,8 +7,6 @@ there before it is used.
 Source: D-Bus Specification 0.43, "Type System", "Marshaling (Wire Format)", "Valid Object Paths" and "Message Format".
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache

@@ -4,8 +4,6 @@ Making Python objects is most of a reply's cost.  So headers, and bodies that ho
 `IncomingMessage.raw`), have readers of their own; everything else goes through the general `ValueReader`.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 from typing import Any, Final
