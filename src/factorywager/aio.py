@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from .api.arguments import MISSING, read_ref
 from .api.configuration import HybridConfigBase, SecretsManagerBase
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from .model import Change, Version
     from .model.partial_values import PartialValues
 
-T = TypeVar("T")
 
 __all__ = [
     "AsyncSecrets",
@@ -122,7 +121,7 @@ class AsyncSecrets(Asynchronous, SecretsBase):
                 watch.close()
 
     @staticmethod
-    async def _wrap_cached_value(service: str, names: tuple[str, ...], value: T) -> T:
+    async def _wrap_cached_value[T](service: str, names: tuple[str, ...], value: T) -> T:
         return value
 
     async def aclose(self) -> None:

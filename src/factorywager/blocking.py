@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from .api.arguments import MISSING, read_ref
 from .api.configuration import HybridConfigBase, SecretsManagerBase
@@ -34,7 +34,6 @@ if TYPE_CHECKING:
     from .model.partial_values import PartialValues
     from .stores.abilities import Watch
 
-T = TypeVar("T")
 
 __all__ = [
     "FactoryWagerConfig",

@@ -42,7 +42,7 @@ never contain its value. ``hint`` suggests what to do next.
 import errno
 import os
 import sys
-from typing import Any, ClassVar, Final, TypeVar
+from typing import Any, ClassVar, Final
 
 
 class FactoryWagerError(Exception):
@@ -311,9 +311,6 @@ class UnrevokedError(StoreError):
     exit_status = 19
 
 
-E = TypeVar("E", bound=Exception)
-
-
 def make_untrusted_error(message: str) -> AccessDeniedError:
     """Return the error for what a project may do only after `fw allow`."""
     error = AccessDeniedError(message, hint=format_trust_hint("fw allow"))
@@ -331,7 +328,7 @@ def join_hint(error: FactoryWagerError) -> str:
     return f"{error.message}; {error.hint}" if error.hint else error.message
 
 
-def again(error: E) -> E:
+def again[E: Exception](error: E) -> E:
     """Return a copy of an error, so that several callers can each attach their own secret to it."""
     from copy import copy
 

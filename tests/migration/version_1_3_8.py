@@ -11,7 +11,7 @@ import json
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
@@ -25,7 +25,7 @@ from migration.workshop import NOW, Workshop
 SERVICE: Final = "migrations"
 KEY: Final = bytes(range(200, 232))  # no text, as most of its keys
 
-Moment: TypeAlias = Literal["recorded", "drafted", "stored", "swapped", "changed", "done"]
+type Moment = Literal["recorded", "drafted", "stored", "swapped", "changed", "done"]
 """When it was killed: behind each of its steps.  ``swapped``: the file is new, and its draft is what it was."""
 
 MOMENTS: Final[tuple[Moment, ...]] = ("recorded", "drafted", "stored", "swapped", "changed", "done")

@@ -2,7 +2,6 @@
 
 import os
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import TypeAlias, TypeVar
 
 from factorywager.errors import (
     ArgumentValueError,
@@ -21,10 +20,8 @@ from factorywager.model.ref import format_ref_arguments
 from factorywager.operations import Operations
 from factorywager.operations.follow import follow
 
-T = TypeVar("T")
-
 # The store's values of several entries of a service, or the failure of all.
-BulkRead: TypeAlias = PartialValues[Secret] | StoreError
+type BulkRead = PartialValues[Secret] | StoreError
 
 
 def read_bulk(operations: Operations, service: str, names: Sequence[str]) -> Flow[BulkRead]:
@@ -132,7 +129,7 @@ def _read_variable(variable: str) -> Secret | None:
         raise CorruptError(text, hint="set it to UTF-8 text, or unset it") from None
 
 
-def find_first(searches: Iterable[tuple[str, Flow[T]]]) -> Flow[T]:
+def find_first[T](searches: Iterable[tuple[str, Flow[T]]]) -> Flow[T]:
     """The result of the first search that finds a value in its service.
 
     Raises:
@@ -149,7 +146,7 @@ def find_first(searches: Iterable[tuple[str, Flow[T]]]) -> Flow[T]:
     raise missing[0]
 
 
-def collect_all(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
+def collect_all[T](flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
     """The results of several searches, by name.
 
     Raises:

@@ -6,15 +6,12 @@ imported at run time.
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from datetime import datetime
-from typing import Literal, NotRequired, Protocol, TypeAlias, TypedDict, TypeVar, overload
+from typing import Literal, NotRequired, Protocol, TypedDict, overload
 
 from factorywager.model import Secret
 
-T_co = TypeVar("T_co", covariant=True)
-M_contra = TypeVar("M_contra", contravariant=True)  # the result of a function that makes a value
-
-Text: TypeAlias = str | Secret
-Persist: TypeAlias = Literal["local", "enterprise"]
+type Text = str | Secret
+type Persist = Literal["local", "enterprise"]
 
 
 class EntryOptions(TypedDict):
@@ -40,33 +37,33 @@ class MakeOptions(EntryOptions):
     make: NotRequired[Callable[[], Text | Awaitable[Text]]]
 
 
-class EntrySignature(Protocol[T_co]):
+class EntrySignature[T](Protocol):
     """``verb(service, name)``, ``verb({"service": …, "name": …})``; ``verb(name)`` on a facade with a service."""
 
     @overload
-    def __call__(self, service: str, name: str) -> T_co: ...
+    def __call__(self, service: str, name: str) -> T: ...
     @overload
-    def __call__(self, name: str, /) -> T_co: ...
+    def __call__(self, name: str, /) -> T: ...
     @overload
-    def __call__(self, *, name: str) -> T_co: ...
+    def __call__(self, *, name: str) -> T: ...
     @overload
-    def __call__(self, options: EntryOptions, /) -> T_co: ...
+    def __call__(self, options: EntryOptions, /) -> T: ...
 
 
-class VersionSignature(Protocol[T_co]):
+class VersionSignature[T](Protocol):
     """The call forms of `EntrySignature`, with the number of a version."""
 
     @overload
-    def __call__(self, service: str, name: str, *, number: int) -> T_co: ...
+    def __call__(self, service: str, name: str, *, number: int) -> T: ...
     @overload
-    def __call__(self, name: str, /, *, number: int) -> T_co: ...
+    def __call__(self, name: str, /, *, number: int) -> T: ...
     @overload
-    def __call__(self, *, name: str, number: int) -> T_co: ...
+    def __call__(self, *, name: str, number: int) -> T: ...
     @overload
-    def __call__(self, options: EntryOptions, /, *, number: int) -> T_co: ...
+    def __call__(self, options: EntryOptions, /, *, number: int) -> T: ...
 
 
-class SetSignature(Protocol[T_co]):
+class SetSignature[T](Protocol):
     """``set``: as `EntrySignature`, with a value."""
 
     @overload
@@ -79,7 +76,7 @@ class SetSignature(Protocol[T_co]):
         persist: Persist = ...,
         allow_unrestricted_access: bool = ...,
         expires: datetime | None = None,
-    ) -> T_co: ...
+    ) -> T: ...
     @overload
     def __call__(
         self,
@@ -90,7 +87,7 @@ class SetSignature(Protocol[T_co]):
         persist: Persist = ...,
         allow_unrestricted_access: bool = ...,
         expires: datetime | None = None,
-    ) -> T_co: ...
+    ) -> T: ...
     @overload
     def __call__(
         self,
@@ -100,7 +97,7 @@ class SetSignature(Protocol[T_co]):
         persist: Persist = ...,
         allow_unrestricted_access: bool = ...,
         expires: datetime | None = None,
-    ) -> T_co: ...
+    ) -> T: ...
     @overload
     def __call__(
         self,
@@ -111,40 +108,40 @@ class SetSignature(Protocol[T_co]):
         persist: Persist = ...,
         allow_unrestricted_access: bool = ...,
         expires: datetime | None = None,
-    ) -> T_co: ...
+    ) -> T: ...
 
 
-class GetOrCreateSignature(Protocol[T_co, M_contra]):
+class GetOrCreateSignature[T, M](Protocol):
     """``get_or_create``: as `EntrySignature`, with a function that makes the value."""
 
     @overload
-    def __call__(self, service: str, name: str, make: Callable[[], M_contra]) -> T_co: ...
+    def __call__(self, service: str, name: str, make: Callable[[], M]) -> T: ...
     @overload
-    def __call__(self, name: str, make: Callable[[], M_contra], /) -> T_co: ...
+    def __call__(self, name: str, make: Callable[[], M], /) -> T: ...
     @overload
-    def __call__(self, *, name: str, make: Callable[[], M_contra]) -> T_co: ...
+    def __call__(self, *, name: str, make: Callable[[], M]) -> T: ...
     @overload
-    def __call__(self, options: MakeOptions, /, *, make: Callable[[], M_contra] = ...) -> T_co: ...
+    def __call__(self, options: MakeOptions, /, *, make: Callable[[], M] = ...) -> T: ...
 
 
-class GetManySignature(Protocol[T_co]):
+class GetManySignature[T](Protocol):
     """``get_many``: some or all entries of a service; ``get_many(["name"])`` on a facade with a service."""
 
     @overload
-    def __call__(self, service: str | None = None, names: Iterable[str] | None = None) -> T_co: ...
+    def __call__(self, service: str | None = None, names: Iterable[str] | None = None) -> T: ...
     @overload
-    def __call__(self, names: list[str] | tuple[str, ...] | set[str], /) -> T_co: ...
+    def __call__(self, names: list[str] | tuple[str, ...] | set[str], /) -> T: ...
 
 
-class SetManySignature(Protocol[T_co]):
+class SetManySignature[T](Protocol):
     """``set_many``: values by name; ``set_many({"name": "value"})`` on a facade with a service."""
 
     @overload
-    def __call__(self, service: str | None, values: Mapping[str, Text]) -> T_co: ...
+    def __call__(self, service: str | None, values: Mapping[str, Text]) -> T: ...
     @overload
-    def __call__(self, values: Mapping[str, Text], /) -> T_co: ...
+    def __call__(self, values: Mapping[str, Text], /) -> T: ...
     @overload
-    def __call__(self, *, values: Mapping[str, Text]) -> T_co: ...
+    def __call__(self, *, values: Mapping[str, Text]) -> T: ...
 
 
 class SyncPermissions(TypedDict, total=False):

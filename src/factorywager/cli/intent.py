@@ -1,10 +1,10 @@
 """`Intent`: what a command's changes mean, for the step that follows them (`Session.finish_changes`)."""
 
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from factorywager.model.named_tuple import NamedTuple
 
-Cause: TypeAlias = Literal[
+type Cause = Literal[
     "edit",  # any change without a cause of its own, such as `set`, `delete` or `team pull`
     "move",  # the values of deleted entries are under other names now
     "protection",  # only the way in which the values are stored changes
@@ -17,7 +17,7 @@ Cause: TypeAlias = Literal[
     "undo_all",  # the current values go back to the files unchanged, with `--all` or `--only`
 ]
 
-Check: TypeAlias = Literal[
+type Check = Literal[
     # These update the records.
     "record_moves",  # a deleted entry's value lives on elsewhere
     "forget_released",  # a deleted entry no longer belongs to an undone import

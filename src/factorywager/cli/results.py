@@ -1,7 +1,7 @@
 """`Result`: the outcome of a command, and the code that prints it as JSON, a table, text or raw bytes."""
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from factorywager.model.named_tuple import NamedTuple
 
@@ -9,8 +9,6 @@ if TYPE_CHECKING:
     from factorywager.model import Secret
 
     from .output import Output
-
-D = TypeVar("D")
 
 
 class Table(NamedTuple):
@@ -26,7 +24,7 @@ class Table(NamedTuple):
     droppable: Sequence[str] = ()
 
 
-class Result(Generic[D]):
+class Result[D]:
     """The outcome of a command.
 
     Args:
@@ -71,7 +69,7 @@ class Result(Generic[D]):
         self.json = json
 
 
-def print_result(result: Result[D], output: Output) -> int:
+def print_result[D](result: Result[D], output: Output) -> int:
     """Write a result; returns the exit status."""
     if result.summary is not None:
         output.note(result.summary)

@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from .options import DryRunOptions
-    from .results import D
     from .session import Session
 
 _NATIVE: Final = ("task-scheduler", "launchd", "systemd", "cron")  # the first that a system has is its own
@@ -42,7 +41,7 @@ def choose_scheduler(kind: str) -> str:
     return kind
 
 
-def install(
+def install[D](
     session: Session, timer: ScheduledCommand, requested: str, options: DryRunOptions, document: Callable[[str], D]
 ) -> Result[D]:
     """Write or print the timer's definition, and say how to activate it.

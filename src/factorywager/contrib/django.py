@@ -14,15 +14,13 @@ import os
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from django import conf
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.functional import SimpleLazyObject
 
 from factorywager.errors import DeadlineError, FactoryWagerError
-
-T = TypeVar("T")
 
 _waits = True  # until a store does not answer in time: the others of its settings would take as long
 
@@ -74,7 +72,7 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
     return _now_or_later(build_for_django)
 
 
-def _now_or_later(find: Callable[[], T]) -> T:
+def _now_or_later[T](find: Callable[[], T]) -> T:
     """Return the value or, if it is unavailable, a lazy object that retries on use and raises the error then."""
     global _waits  # noqa: PLW0603
     if _waits:

@@ -13,7 +13,7 @@ import os
 from contextlib import suppress
 from functools import cached_property
 from types import FunctionType
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from dotenv import find_dotenv, main
 
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.resolver import Resolver
 
-F = TypeVar("F", bound="Callable[..., Any]")
 
 __all__ = ["dotenv_values", "find_dotenv", "load_dotenv"]
 
@@ -216,7 +215,7 @@ def _resolve_references(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
         operations.close()
 
 
-def _with_references(function: F) -> F:
+def _with_references[F: Callable[..., Any]](function: F) -> F:
     """A function of python-dotenv that reads files with the class above.
 
     It stays python-dotenv's code, because `find_dotenv` begins beside the first caller that is not.

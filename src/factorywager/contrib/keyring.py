@@ -4,7 +4,7 @@ To enable it, set ``PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring`
 ``keyringrc.cfg``.
 """
 
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from keyring.backend import KeyringBackend
 from keyring.credentials import Credential, SimpleCredential
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from factorywager.addons.integrations.passwords import Passwords
     from factorywager.flow import Flow
 
-T = TypeVar("T")
 
 # python-keyring loads every installed backend.  It puts those above zero into a chain that then serves in the place of
 # the system's own, and takes `fail.Keyring`, which has zero, where there is none.  Installing this package
@@ -99,7 +98,7 @@ class Keyring(KeyringBackend):
         return self._opened[1]
 
     @staticmethod
-    def _run(flow: Flow[T], otherwise: type[KeyringError]) -> T:
+    def _run[T](flow: Flow[T], otherwise: type[KeyringError]) -> T:
         from factorywager.flow import blocking
 
         try:

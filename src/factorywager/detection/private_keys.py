@@ -5,9 +5,9 @@ Sources: OpenSSH's PROTOCOL.key and PROTOCOL.u2f, RFC 1421 (Proc-Type), RFC 7468
 
 import re
 from binascii import a2b_base64
-from typing import Final, Literal, NamedTuple, TypeAlias
+from typing import Final, Literal, NamedTuple
 
-KeyProtection: TypeAlias = Literal["none", "passphrase", "hardware"]
+type KeyProtection = Literal["none", "passphrase", "hardware"]
 
 MAX_KEY_SIZE: Final = 14_000  # bytes; a 16,384-bit RSA key has 12,700
 _FRAGMENT: Final = 256  # bytes that count as the key if it has no footer

@@ -1,17 +1,13 @@
 """The asyncio driver: the same loop as ``blocking.run``, with an ``await`` in it."""
 
-from typing import TypeVar
-
 from factorywager.errors import UnavailableError, understood
 
 from . import forks
 from .blocking import scrub_error
 from .request import Flow
 
-T = TypeVar("T")
 
-
-async def run(flow: Flow[T]) -> T:
+async def run[T](flow: Flow[T]) -> T:
     """Run a flow to its end on the running loop.  Cancelling the task closes the flow where it stands.
 
     Raises:

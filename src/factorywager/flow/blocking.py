@@ -5,21 +5,19 @@ This module never imports asyncio, because that import takes longer than reading
 
 import contextlib
 import os
-from typing import Final, TypeVar
+from typing import Final
 
 from factorywager.errors import FactoryWagerError, understood
 
 from . import forks
 from .request import Flow
 
-T = TypeVar("T")
-
 _PACKAGE_DIR: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _STDLIB_DIR: Final = os.path.dirname(os.__file__) + os.sep
 _SITE_PACKAGES: Final = _STDLIB_DIR + "site-packages"
 
 
-def run(flow: Flow[T]) -> T:
+def run[T](flow: Flow[T]) -> T:
     """Run a flow to its end on this thread; return what it returns, or raise what it raises."""
     forks.detect_fork()
     try:

@@ -2,17 +2,15 @@
 
 from collections.abc import Sequence
 from functools import partial
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from factorywager.errors import FactoryWagerError
 
 from . import blocking
 from .request import Deadline, Flow, Request
 
-T = TypeVar("T")
 
-
-class FlowResult(NamedTuple, Generic[T]):
+class FlowResult[T](NamedTuple):
     """The result or error of one of the flows in a `Gather`.
 
     Attributes:
@@ -24,7 +22,7 @@ class FlowResult(NamedTuple, Generic[T]):
     failure: FactoryWagerError | None
 
 
-class Gather(Request["list[FlowResult[T]]"]):
+class Gather[T](Request[list[FlowResult[T]]]):
     """A request that runs several flows concurrently and returns a `FlowResult` for each.
 
     A flow that has not finished by the deadline fails with a `DeadlineError`. In asyncio it is canceled. A thread
@@ -86,18 +84,18 @@ class Gather(Request["list[FlowResult[T]]"]):
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-    def _make_timeout_result(self) -> FlowResult[T]:
+    def _make_timeout_result[T](self) -> FlowResult[T]:
         return FlowResult(None, self._deadline.error(self._what))
 
 
-def _run_flow(flow: Flow[T]) -> FlowResult[T]:
+def _run_flow[T](flow: Flow[T]) -> FlowResult[T]:
     try:
         return FlowResult(blocking.run(flow), None)
     except FactoryWagerError as error:
         return FlowResult(None, error)
 
 
-async def _run_flow_async(flow: Flow[T]) -> FlowResult[T]:
+async def _run_flow_async[T](flow: Flow[T]) -> FlowResult[T]:
     from . import asynchronous
 
     try:

@@ -2,14 +2,12 @@
 
 from collections.abc import Hashable, Iterable
 from contextlib import ExitStack, closing
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .request import Flow, Request
 
-T = TypeVar("T")
 
-
-class Join(Request["list[T]"], Generic[T]):
+class Join[T](Request["list[T]"]):
     """Offers a task, and returns the tasks that this flow must do now: outside `run_joined`, just that one.
 
     It returns none if another flow has had its turn to do them. The task itself must record the outcome.

@@ -2,9 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
-from typing import NamedTuple, TypeAlias, TypeVar
-
-T = TypeVar("T")
+from typing import NamedTuple
 
 
 class Progress(NamedTuple):
@@ -22,7 +20,7 @@ class Progress(NamedTuple):
 
 
 # Called on the thread that runs the flow.  It must return quickly, and an exception from it is a bug of the caller.
-OnProgress: TypeAlias = Callable[[Progress], None]
+type OnProgress = Callable[[Progress], None]
 
 
 def ignore_progress(progress: Progress) -> None:
@@ -33,7 +31,7 @@ def ignore_progress(progress: Progress) -> None:
 search_progress: ContextVar[OnProgress] = ContextVar("search_progress", default=ignore_progress)
 
 
-def track_search(folders: Iterable[T]) -> Iterator[T]:
+def track_search[T](folders: Iterable[T]) -> Iterator[T]:
     """Yield a project's folders, and report every fiftieth to `search_progress`. An empty step marks the end."""
     report = search_progress.get()
     try:

@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable, Generator
-from typing import Any, Final, Generic, TypeAlias, TypeVar
+from typing import Any, Final
 
 from factorywager.errors import DeadlineError
 
@@ -118,29 +118,25 @@ class Deadline:
         return error
 
 
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-
-
-class Request(Generic[T_co]):
+class Request[T]:
     """Something that a flow waits for. Each subclass has a blocking and an asyncio implementation."""
 
     __slots__ = ()
 
-    def perform(self) -> T_co:
+    def perform(self) -> T:
         """Perform the request on this thread, blocking until it is done."""
         raise NotImplementedError
 
-    async def perform_async(self) -> T_co:
+    async def perform_async(self) -> T:
         """Perform the request without blocking the event loop."""
         raise NotImplementedError
 
 
 # What an operation is: yields requests, is sent their results, returns a T.
-Flow: TypeAlias = Generator[Request[Any], Any, T]
+type Flow[T] = Generator[Request[Any], Any, T]
 
 
-class Work(Request[T]):
+class Work[T](Request[T]):
     """A call that blocks for a while (a file, a database, an OS function): in asyncio it goes to a worker thread.
 
     The call itself must be bounded (a busy timeout, a socket timeout): a thread cannot be stopped.
@@ -166,7 +162,7 @@ class Work(Request[T]):
         return await run_in_worker(self._function, self._deadline, self._what)
 
 
-class Abandonable(Work[T]):
+class Abandonable[T](Work[T]):
     """A blocking call with no timeout of its own, such as an OS function that may wait for the user.
 
     The blocking driver runs it on a thread too, and both drivers abandon that thread at the deadline: the call's

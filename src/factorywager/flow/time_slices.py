@@ -3,20 +3,18 @@
 import threading
 from collections.abc import Callable, Generator
 from time import perf_counter
-from typing import Final, Generic, TypeAlias, TypeVar
+from typing import Final
 
 from .request import Deadline, Flow, Work
 
-T = TypeVar("T")
-
 # A computation that yields after each slow step (reading a file, filling a buffer) and returns a T.
-Steps: TypeAlias = Generator[None, None, T]
+type Steps[T] = Generator[None, None, T]
 
 # Seconds: long compared to the 0.1 ms that a change of thread takes, short for a person who watches.
 _SLICE_SECONDS: Final = 0.05
 
 
-def run_in_slices(steps: Steps[T], after_each: Callable[[], None]) -> Flow[T]:
+def run_in_slices[T](steps: Steps[T], after_each: Callable[[], None]) -> Flow[T]:
     """Run ``steps`` to their end, on a worker thread in asyncio.
 
     When the flow is canceled, or ``after_each`` raises, the step that runs is finished, no other one begins, and
@@ -42,7 +40,7 @@ def run_in_slices(steps: Steps[T], after_each: Callable[[], None]) -> Flow[T]:
         computation.close()
 
 
-class _SlicedComputation(Generic[T]):
+class _SlicedComputation[T]:
     """A computation that several threads advance and close, one at a time.
 
     Attributes:

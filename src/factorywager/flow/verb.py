@@ -3,17 +3,13 @@
 import functools
 from collections.abc import Callable, Coroutine
 from types import FunctionType
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
+from typing import Any, Concatenate, overload
 
 from factorywager.errors import understood
 
 from . import blocking
 from .blocking import scrub_error
 from .request import Flow
-
-P = ParamSpec("P")
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 # The mix-ins for a facade whose verbs block, and for one whose verbs return awaitables. They have no docstrings,
@@ -28,7 +24,7 @@ class Blocking:
 
 class Asynchronous:
     @staticmethod
-    def _drive(flow: Flow[T]) -> Coroutine[Any, Any, T]:
+    def _drive[T](flow: Flow[T]) -> Coroutine[Any, Any, T]:
         from . import asynchronous
 
         return asynchronous.run(flow)
@@ -38,7 +34,7 @@ class Asynchronous:
         _bind_verbs(cls)
 
 
-class verb(Generic[P, T]):  # noqa: N801 - a decorator, read as one
+class verb[**P, T]:  # noqa: N801 - a decorator, read as one
     """Decorates a method that checks its arguments and returns a flow.
 
     In both facades, the arguments are checked when the method is called. The flow runs later, in the driver.
@@ -99,7 +95,7 @@ def _annotate_for_facade(method: Callable[..., Any], facade: type[Blocking] | ty
     return annotations
 
 
-def _wrap_async(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
+def _wrap_async[T](method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
     """A method that returns a coroutine with the verb's name, which asyncio and its warnings show."""
     name, qualified = method.__name__, method.__qualname__
 
@@ -121,7 +117,7 @@ def _wrap_async(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any])
     return _mark_coroutine_function(call)
 
 
-def _mark_coroutine_function(function: F) -> F:
+def _mark_coroutine_function[F: Callable[..., Any]](function: F) -> F:
     """Mark a function that returns coroutines as a coroutine function.
 
     Otherwise frameworks run it on a thread and drop its result, and `unittest.mock` replaces it with a mock whose
@@ -132,7 +128,7 @@ def _mark_coroutine_function(function: F) -> F:
     return markcoroutinefunction(function)
 
 
-def _wrap_blocking(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
+def _wrap_blocking[T](method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
     @functools.wraps(method)
     def call(self: Any, *args: Any, **kwargs: Any) -> Any:
         try:

@@ -5,7 +5,7 @@ import contextlib
 import threading
 from collections.abc import Callable
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from . import forks
 from .abandoned_calls import WorkerCall
@@ -14,7 +14,6 @@ from .threads import start_daemon_thread
 if TYPE_CHECKING:
     from .request import Deadline
 
-T = TypeVar("T")
 
 _MAX_THREADS = 8
 
@@ -61,7 +60,7 @@ def _reset() -> None:
 forks.call_in_child(_reset)
 
 
-async def run_in_worker(function: Callable[[], T], deadline: Deadline, what: str = "the store did not respond") -> T:
+async def run_in_worker[T](function: Callable[[], T], deadline: Deadline, what: str = "the store did not respond") -> T:
     """Run a function on a worker thread.
 
     The thread cannot be stopped: after the deadline it finishes its call, and its result, or its error, is dropped.

@@ -21,7 +21,7 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate
-from typing import Final, NamedTuple, Protocol, TypeAlias
+from typing import Final, NamedTuple, Protocol
 
 from .anchors import Anchor, SearchPattern
 from .comparison import match_form
@@ -39,8 +39,8 @@ class PatternFinder(Protocol):
         ...
 
 
-_Literal: TypeAlias = tuple[int, bytes, bool]  # the index of a piece, its text, and whether it ignores case
-MakeFinder: TypeAlias = Callable[[Sequence[SearchPattern]], PatternFinder]
+type _Literal = tuple[int, bytes, bool]  # the index of a piece, its text, and whether it ignores case
+type MakeFinder = Callable[[Sequence[SearchPattern]], PatternFinder]
 
 
 class PurePythonFinder:
@@ -97,7 +97,7 @@ _TAIL_BYTES: Final = 256
 _WORD: Final = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")
 
 
-OutputChunk: TypeAlias = bytes | memoryview
+type OutputChunk = bytes | memoryview
 
 
 def format_mask(name: str) -> bytes:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
 from html import escape, unescape
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from factorywager.detection.names import classify_name
 from factorywager.errors import ArgumentValueError, CorruptError, UnavailableError
@@ -53,7 +53,7 @@ _QUOTES: Final = (b"'", b'"')
 _SAFE_UNQUOTED: Final = re.compile(rb"[A-Za-z][A-Za-z0-9_./+-]{6,}={0,2}")
 _CONTROLS: Final = {"n": "\n", "r": "\r", "t": "\t"}
 
-MemberReader: TypeAlias = Callable[[Document], list[FoundValue]]
+type MemberReader = Callable[[Document], list[FoundValue]]
 
 _ORDER: Final = ("toml", "ini", "dotenv")  # of formats, for a text that several can read
 # A document of one line: an assignment, or a line of netrc, .npmrc or pgpass.

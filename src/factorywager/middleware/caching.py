@@ -7,7 +7,7 @@ passes through the stack without calling the store. Otherwise `Cache.take_counts
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Any, TypeAlias
+from typing import Any
 
 from factorywager.flow import Flow
 from factorywager.model import Ref
@@ -64,7 +64,7 @@ class CacheMiddleware:
         return response
 
 
-WrapCachedValue: TypeAlias = Callable[[str, tuple[str, ...], Any], Any]
+type WrapCachedValue = Callable[[str, tuple[str, ...], Any], Any]
 """Returns the facade's result for a value at hand: called with the service, the names and the value, or the values."""
 
 

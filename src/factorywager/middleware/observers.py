@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Collection, Mapping
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from factorywager.errors import CorruptError, FactoryWagerError
 from factorywager.flow import Flow
@@ -89,7 +89,7 @@ class Event(_Fields):
         __replace__ = _replace  # for `copy.replace`
 
 
-Observer: TypeAlias = Callable[[Event], object]
+type Observer = Callable[[Event], object]
 """Called with an `Event` after every operation, on the thread that runs it.  An exception becomes an
 `ObserverWarning`, and does not change the operation's result."""
 

@@ -20,7 +20,7 @@ An operation skips the middleware that does not handle its verb, so unused middl
 from _thread import allocate_lock
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from factorywager.errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn_and_continue
 from factorywager.flow import Deadline, Flow
@@ -35,12 +35,11 @@ if TYPE_CHECKING:
 
     from .protection.keys import KeyRecord
 
-T = TypeVar("T")
 
-CallNext: TypeAlias = Callable[[], Flow[Any]]
+type CallNext = Callable[[], Flow[Any]]
 """Makes the flow of the rest of the chain; to be called once."""
 
-StoreAction: TypeAlias = Callable[..., Flow[T]]
+type StoreAction[T] = Callable[..., Flow[T]]
 """The action on the store at the end of the chain: called with the store, the terms and the verb's own arguments."""
 
 
@@ -161,7 +160,7 @@ class MiddlewareStack:
             if hasattr(middleware, "close"):
                 middleware.close()
 
-    def build_flow(
+    def build_flow[T](
         self, operation: Operation, context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]
     ) -> Flow[T]:
         """Return the flow that takes ``operation`` through the middleware for its verb, and to the store."""
@@ -184,7 +183,7 @@ class MiddlewareStack:
         return layers
 
 
-def _call_store(context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
+def _call_store[T](context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     """Call the store, at the end of the stack."""
     store = context.store_choice.chosen
     return (
@@ -194,7 +193,7 @@ def _call_store(context: OperationContext, action: StoreAction[T], args: tuple[A
     )
 
 
-def _choose_and_call_store(context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
+def _choose_and_call_store[T](context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     store = yield from context.get_store()
     return (yield from action(context.wrap_store(store), context.terms, *args))
 

@@ -1,7 +1,7 @@
 """Plan, run, resume, undo and forget the migrations into one store, one process at a time."""
 
 from collections.abc import Callable, Container, Sequence
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.errors import ArgumentValueError, ConflictError
 from factorywager.flow import Flow
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .leaving.cleanup import Cleanup
     from .leaving.originals import ImportedFile
 
-OnPlan: TypeAlias = Callable[[MigrationPlan], None]
+type OnPlan = Callable[[MigrationPlan], None]
 
 
 class MigrationJob(NamedTuple):

@@ -16,7 +16,7 @@ Terms:
 
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from factorywager.errors import AccessDeniedError, warn
 from factorywager.flow import Flow
@@ -40,8 +40,8 @@ from .transaction import MigrationContext, MigrationPhase
 _BATCH_SIZE = 250  # entries; other writers of the vault wait for less than a tenth of a second
 
 
-_Outcome: TypeAlias = Literal["restored", "removed", "kept", "untouched"]
-_Reason: TypeAlias = Literal["changed", "needed"]
+type _Outcome = Literal["restored", "removed", "kept", "untouched"]
+type _Reason = Literal["changed", "needed"]
 
 
 class UndoneItem(NamedTuple):

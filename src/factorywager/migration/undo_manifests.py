@@ -3,7 +3,7 @@
 import os
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal
 
 from factorywager.flow import Flow, Work
 from factorywager.model import Secret
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from .transaction import MigrationContext
 
-_Outcome: TypeAlias = Literal["restored", "removed", "kept", "untouched"]
+type _Outcome = Literal["restored", "removed", "kept", "untouched"]
 
 
 def undo_manifests(

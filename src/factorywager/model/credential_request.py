@@ -2,14 +2,14 @@
 
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from factorywager.errors import CorruptError
 
 from . import Secret
 from .named_tuple import NamedTuple
 
-RequestAction: TypeAlias = Literal["get", "store", "erase", "list"]
+type RequestAction = Literal["get", "store", "erase", "list"]
 
 _URL_SAFE_CHARACTERS: Final = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+")
 

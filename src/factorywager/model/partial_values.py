@@ -1,13 +1,11 @@
 """`PartialValues`: the result of reading several secrets, some of which may be unreadable."""
 
-from typing import Any, TypeVar
+from typing import Any
 
 from factorywager.errors import StoreError
 
-V = TypeVar("V")
 
-
-class PartialValues(dict[str, V]):
+class PartialValues[V](dict[str, V]):
     """A dict of the readable values by name, with the errors of the unreadable ones.
 
     An unreadable entry (its value is not text, is damaged, or is ambiguous) does not affect the others. Nor is it

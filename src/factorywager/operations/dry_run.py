@@ -1,7 +1,7 @@
 """`DryRunOperations`: operations that fail as the real ones would, but change nothing."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar, TypeVarTuple, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from factorywager.flow import Flow
 from factorywager.model.operation import Verb
@@ -13,8 +13,6 @@ from . import Operations
 if TYPE_CHECKING:
     from factorywager.stores.choice import StoreChoice
 
-T = TypeVar("T")
-Ts = TypeVarTuple("Ts")
 
 # unlocking and locking write no entry, and change what the next command finds all the same
 _DRY_RUN_VERBS = frozenset({*(verb for verb in Verb.ALL if verb.writes), Verb.UNLOCK, Verb.LOCK})
@@ -30,7 +28,7 @@ class DryRunOperations(Operations):
         super().__init__(store, **settings)
         self.caller = self.caller._replace(rehearsing=True)
 
-    def _run_operation(
+    def _run_operation[*Ts, T](
         self,
         verb: Verb,
         service: str | None,

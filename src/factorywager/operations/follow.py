@@ -1,7 +1,6 @@
 """Resolve stored values that are ``fw://`` references to the values that they refer to."""
 
 from collections.abc import Collection, Mapping
-from typing import TypeVar
 
 from factorywager.errors import AccessDeniedError, ConflictError, CorruptError
 from factorywager.flow import Flow
@@ -10,8 +9,6 @@ from factorywager.model.ref import is_reserved
 from factorywager.model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, parse
 
 from . import Operations
-
-K = TypeVar("K")
 
 _SCHEME = SCHEME.encode()
 
@@ -111,7 +108,7 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
     return value
 
 
-def resolve_references(operations: Operations, texts: Mapping[K, str]) -> Flow[dict[K, str]]:
+def resolve_references[K](operations: Operations, texts: Mapping[K, str]) -> Flow[dict[K, str]]:
     """Texts with values in the place of their references, which `migrate --replace` leaves in the files of tools.
 
     Raises:

@@ -11,7 +11,7 @@ import json
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 from factorywager.errors import (
     ArgumentValueError,
@@ -53,8 +53,7 @@ _CHECKLIST: Final = Ref("incident", "checklist")  # see addons/rotation/checklis
 _FIELDS: Final = ("where", "found", "key", "value", "stored", "protection", "set", "revoked")  # of one leak
 _MAX_REVOKED: Final = 40  # records of one entry; stores keep 10 of its values
 
-T = TypeVar("T")
-ValueProblem: TypeAlias = Literal["has leaked", "was revoked"]
+type ValueProblem = Literal["has leaked", "was revoked"]
 
 
 class Leak(NamedTuple):
@@ -423,7 +422,7 @@ def write_checklist(operations: BaseOperations, record: Secret) -> Flow[None]:
     return _with_records(operations, write)
 
 
-def _with_records(operations: BaseOperations, action: Callable[[VaultStore], Flow[T]]) -> Flow[T]:
+def _with_records[T](operations: BaseOperations, action: Callable[[VaultStore], Flow[T]]) -> Flow[T]:
     """Call a function with the vault that holds the leak records of the store in use."""
     yield from operations.serving(operations.terms())  # which gives the store its name
     key_store = KeyStore(operations)

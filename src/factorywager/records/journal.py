@@ -8,14 +8,12 @@ import os
 import time
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 from factorywager.model import Ref, Secret
 from factorywager.model.home import user_home
 from factorywager.model.paths import identify_path, respell_path
 from factorywager.model.stored_format import StoredFormat
-
-Item = TypeVar("Item")
 
 FORMAT: Final = StoredFormat("the run journal", 1)
 
@@ -35,7 +33,7 @@ class Stage(StrEnum):
     UNDOING = "undoing"  # `resume` continues undoing
 
 
-class Journal(NamedTuple, Generic[Item]):
+class Journal[Item](NamedTuple):
     """The record of one run, such as an import or a rotation.
 
     Attributes:
@@ -62,7 +60,7 @@ class Journal(NamedTuple, Generic[Item]):
         return "-".join(self.identity.split("-")[-2:])
 
 
-class Codec(NamedTuple, Generic[Item]):
+class Codec[Item](NamedTuple):
     """Converts the items of one `JournalKind` to and from JSON.
 
     Attributes:
@@ -91,7 +89,7 @@ class Codec(NamedTuple, Generic[Item]):
         return self.decode(document)
 
 
-def create_journal(items: Sequence[Item], begun: int, seconds: int, latest: str) -> Journal[Item]:
+def create_journal[Item](items: Sequence[Item], begun: int, seconds: int, latest: str) -> Journal[Item]:
     """Create the journal of a new run.
 
     Args:
@@ -106,7 +104,7 @@ def create_journal(items: Sequence[Item], begun: int, seconds: int, latest: str)
     return Journal(identity, begun, begun + seconds, Stage.ACTING, tuple(items))
 
 
-def encode_journal(journal: Journal[Item], codec: Codec[Item]) -> bytes:
+def encode_journal[Item](journal: Journal[Item], codec: Codec[Item]) -> bytes:
     """The journal as bytes."""
     from json import dumps
 
@@ -117,7 +115,7 @@ def encode_journal(journal: Journal[Item], codec: Codec[Item]) -> bytes:
     return dumps(document).encode()
 
 
-def decode_journal(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
+def decode_journal[Item](raw: bytes, codec: Codec[Item]) -> Journal[Item]:
     """The journal that `encode_journal` wrote, in this version or an earlier one.
 
     Raises:
@@ -135,7 +133,7 @@ def decode_journal(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
     return Journal(**document | decoded)
 
 
-def encode_item(item: Item, codec: Codec[Item]) -> bytes:
+def encode_item[Item](item: Item, codec: Codec[Item]) -> bytes:
     """Encode an updated item with its own format version, because its journal may use an older one."""
     from json import dumps
 
@@ -143,7 +141,7 @@ def encode_item(item: Item, codec: Codec[Item]) -> bytes:
     return dumps(document if number == 1 else [number, document]).encode()
 
 
-def decode_item(raw: bytes, codec: Codec[Item]) -> Item:
+def decode_item[Item](raw: bytes, codec: Codec[Item]) -> Item:
     """The item that `encode_item` wrote; raises what `decode_journal` raises."""
     from json import loads
 

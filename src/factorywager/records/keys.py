@@ -12,7 +12,7 @@ In format 1, a key is 64 hexadecimal digits. Later formats begin with the format
 
 import re
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
@@ -24,13 +24,12 @@ from .fingerprints import Fingerprints, new_key
 if TYPE_CHECKING:
     from .store_access import StoreAccess
 
-T = TypeVar("T")
 
 FORMAT: Final = StoredFormat("the fingerprint or signing key", 1)
 _FORMAT_PREFIX: Final = re.compile(rb"([0-9]{1,9}):")
 
 
-class StoreKey(NamedTuple, Generic[T]):
+class StoreKey[T](NamedTuple):
     """A key that is kept in a store.
 
     Attributes:

@@ -13,7 +13,7 @@ import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from factorywager.errors import ArgumentValueError, CorruptError
 from factorywager.flow import Flow, Work
@@ -35,7 +35,6 @@ from .journal import (
     PROTECTED_NAME,
     Codec,
     HomeRelocation,
-    Item,
     Journal,
     decode_item,
     decode_journal,
@@ -94,7 +93,7 @@ class LegacyJournalKind(NamedTuple):
     open: Callable[[VaultStore], LegacyRecords]
 
 
-class JournalKind(NamedTuple, Generic[Item]):
+class JournalKind[Item](NamedTuple):
     """A kind of run that has its own journals, such as migrations.
 
     Attributes:
@@ -114,7 +113,7 @@ class JournalKind(NamedTuple, Generic[Item]):
     list_states: Callable[[Journal[Item]], Mapping[Ref, str]] | None = None
 
 
-class JournalReader(Generic[Item]):
+class JournalReader[Item]:
     """Reads the journals of one kind for one store. `JournalWriter` writes them, under the lock.
 
     Args:
@@ -357,7 +356,7 @@ class JournalReader(Generic[Item]):
         )
 
 
-def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -> Flow[JournalReader[Item]]:
+def open_persistent_journals[Item](operations: StoreAccess, kind: JournalKind[Item]) -> Flow[JournalReader[Item]]:
     """Return the journal reader for a store, which must be persistent so that later processes find the journals.
 
     Raises:

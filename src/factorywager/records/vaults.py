@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from glob import escape, glob
 from itertools import chain, count
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from factorywager.errors import AuthenticationError, CorruptError, NotFoundError, StoreError
 from factorywager.flow import Flow, Work
@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from factorywager.stores.vault.entries import VaultEntries
 
     from .store_access import StoreAccess
-
-T = TypeVar("T")
 
 
 def open_record_vault(directory: str, store: Store) -> VaultStore:
@@ -145,7 +143,7 @@ class RecordVault:
         self._is_located = False
         self._explain_errors = partial(explain_vault_errors, what, loss=loss)
 
-    def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
+    def read[T](self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         """Do ``action`` and return its result; ``absent`` if there is no vault yet."""
         yield from self._locate(terms)
         with self._explain_errors(self._directory):

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Mapping, Sequence
 from itertools import takewhile
-from typing import TYPE_CHECKING, Any, Final, Generic
+from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.flow import Flow
 from factorywager.flow.abandoned_calls import run_after_abandoned_calls
@@ -17,7 +17,6 @@ from .journal import (
     HOME_NAME,
     JOURNAL_SERVICE,
     PROTECTED_NAME,
-    Item,
     Journal,
     Stage,
     create_journal,
@@ -40,7 +39,7 @@ UNDO_SECONDS: Final = 30 * 86_400  # seconds for which a run can be undone
 _MAX_IDLE_SECONDS: Final = 86_400  # seconds without a run, after which it is not certain that the clock is right
 
 
-class JournalWriter(Generic[Item]):
+class JournalWriter[Item]:
     """Exclusive write access to the journals of one kind. `JournalReader.open_writer` creates it.
 
     Every method that writes is one atomic transaction in the record vault.

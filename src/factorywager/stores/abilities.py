@@ -5,7 +5,7 @@ Every method is a flow, and follows the error rules in ``store.py``.
 
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
-from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, runtime_checkable
+from typing import TYPE_CHECKING, Literal, Protocol, runtime_checkable
 
 from factorywager.errors import ConflictError, NotFoundError, StoreError
 from factorywager.flow import Flow
@@ -224,7 +224,7 @@ class KnowsRights(Protocol):
         ...
 
 
-Stamp: TypeAlias = int | tuple[int, ...]
+type Stamp = int | tuple[int, ...]
 """An opaque token for the state of a store. It is only compared for equality."""
 
 
@@ -321,7 +321,7 @@ def drop_excess_repeats(former: Sequence[Former], present: Former) -> Sequence[F
     return [version for version, successor in pairwise((*former, present)) if version.value != successor.value]
 
 
-PreviousVersionRows: TypeAlias = list[tuple[str, Version, Secret | None]]
+type PreviousVersionRows = list[tuple[str, Version, Secret | None]]
 
 
 @runtime_checkable

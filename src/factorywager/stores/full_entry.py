@@ -1,7 +1,7 @@
 """`FullEntry`: a secret with its dates and all its versions, and the protocol of stores that export and import them."""
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeAlias, runtime_checkable
+from typing import TYPE_CHECKING, NamedTuple, Protocol, runtime_checkable
 
 from factorywager.flow import Flow
 from factorywager.model import Ref
@@ -31,7 +31,7 @@ class FullEntry(NamedTuple):
 
 
 # Takes the existing entry (or ``None``) and the incoming one. Returns the entry to store, or ``None`` for no change.
-MergeFunction: TypeAlias = Callable[[FullEntry | None, FullEntry], FullEntry | None]
+type MergeFunction = Callable[[FullEntry | None, FullEntry], FullEntry | None]
 
 
 @runtime_checkable

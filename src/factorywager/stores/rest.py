@@ -3,7 +3,7 @@
 import json
 from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, Protocol, TypeAlias
+from typing import Any, Final, NamedTuple, Protocol
 
 from factorywager.errors import DeadlineError, PlatformError, StoreError, UnavailableError
 from factorywager.flow import Deadline, Flow
@@ -79,7 +79,7 @@ class RestResponse(NamedTuple):
         return self.failure is not None or (not self.final and (self.status >= 500 or self.status == 429))
 
 
-ErrorTranslator: TypeAlias = Callable[[RestResponse], StoreError]
+type ErrorTranslator = Callable[[RestResponse], StoreError]
 
 
 class ServiceErrors:

@@ -4,14 +4,13 @@ For stores without change notifications. A snapshot must be cheap, because it is
 """
 
 from collections.abc import Callable
-from typing import TypeAlias
 
 from factorywager.errors import UnavailableError
 from factorywager.flow import Flow, Pause
 from factorywager.model import Change, ChangeKind, Ref
 
 # every entry, and a number that grows whenever it is written
-Snapshot: TypeAlias = dict[Ref, int]
+type Snapshot = dict[Ref, int]
 
 _POLL_INTERVAL = 0.2
 

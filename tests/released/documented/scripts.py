@@ -2,12 +2,9 @@
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import TypeVar
 
 from . import plan
 from .pages import Block, find_blocks, list_commands, read_pages
-
-T = TypeVar("T")
 
 _SHELL = ("sh", "console", "inline")
 _REFERENCE = ("synopsis", "json schema")  # not examples; test_cli_surface.py covers them
@@ -74,5 +71,5 @@ def _list_checks(text: str) -> list[tuple[str, None]]:
     return [(line, None) for lines in _look_up(plan.AFTER, text) for line in lines]
 
 
-def _look_up(table: Mapping[str, T], text: str) -> list[T]:
+def _look_up[T](table: Mapping[str, T], text: str) -> list[T]:
     return [value for pattern, value in table.items() if re.search(pattern, text, re.M)]

@@ -1,13 +1,13 @@
 """Every verb as a call, for failures that must look the same from all of them."""
 
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any
 
 from harness.caller import Caller
 
 SERVICE = "com.example.daemons"
 
-Verb: TypeAlias = tuple[Callable[[Caller], Any], Any]
+type Verb = tuple[Callable[[Caller], Any], Any]
 
 
 def verbs_on(service: str) -> dict[str, Verb]:

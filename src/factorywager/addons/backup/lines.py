@@ -4,7 +4,7 @@ import json
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError
 from factorywager.model import Ref, Secret
@@ -64,7 +64,7 @@ class BackupFolder(NamedTuple):
     service: str
 
 
-BackupItem: TypeAlias = BackupEntry | BackupFolder
+type BackupItem = BackupEntry | BackupFolder
 
 
 def encode_backup(header: BackupHeader, items: Iterable[BackupItem]) -> Iterator[bytes]:

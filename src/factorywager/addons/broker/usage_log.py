@@ -9,7 +9,7 @@ import os
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress
-from typing import Final, Literal, NamedTuple, TypeAlias
+from typing import Final, Literal, NamedTuple
 
 from factorywager.detection.tokens import identify_token
 from factorywager.errors import FactoryWagerError
@@ -22,7 +22,7 @@ from factorywager.system.files.reading import read_trusted_file
 from factorywager.system.files.writing import append, write_atomically
 
 # The last two are for a host, and have no variable.  "untrusted": a client rejected the broker's certificate.
-RequestOutcome: TypeAlias = Literal["used", "refused", "blocked", "untrusted"]
+type RequestOutcome = Literal["used", "refused", "blocked", "untrusted"]
 
 _MAX_LOG_BYTES: Final = 1 << 16  # bytes of the file; then its lines are summed up, and the latest are kept
 _MAX_REQUEST_LENGTH: Final = 600  # characters

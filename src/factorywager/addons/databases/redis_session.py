@@ -1,7 +1,7 @@
 """`RedisSession`: a connection to a Redis server, for logging in and running commands (RESP2)."""
 
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from factorywager.detection.login import Login, encode_password
 from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
@@ -9,7 +9,7 @@ from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.system.sockets import ServerSession
 
-RedisReply: TypeAlias = "bytes | int | list[RedisReply] | None"
+type RedisReply = bytes | int | list[RedisReply] | None
 
 _MAX_LINE_LENGTH: Final = 1 << 16  # bytes
 _MAX_REPLY_SIZE: Final = 1 << 24  # bytes of a text, or members of a list

@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from factorywager.cli.team.team import TeamOperations
 from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError
@@ -21,13 +21,11 @@ if TYPE_CHECKING:
     from factorywager.model.settings import Settings
     from factorywager.operations import Operations
 
-T = TypeVar("T")
-
 
 def examine(operations: Operations, settings: Settings, registry: Registry = PROVIDERS) -> Flow[list[Diagnosis]]:
     """Find the files that cannot be read, in whole or in part."""
 
-    def with_store(name: str, action: Callable[[Operations], Flow[T]]) -> Flow[T]:
+    def with_store[T](name: str, action: Callable[[Operations], Flow[T]]) -> Flow[T]:
         other = operations.on(open_provider(registry.provider(name), settings))
         try:
             return (yield from action(other))

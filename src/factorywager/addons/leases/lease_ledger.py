@@ -8,7 +8,6 @@ import os
 import time
 from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import TypeAlias
 
 from factorywager.errors import NotFoundError, StoreError, UnrevokedError
 from factorywager.flow import Flow, Work
@@ -25,7 +24,7 @@ from factorywager.system.files.private import try_remove
 from .issuers import create_lease_issuer
 from .lease import JOURNAL_KIND, LeaseIssuer
 
-LeaseJournal: TypeAlias = Journal[LeaseRecord]
+type LeaseJournal = Journal[LeaseRecord]
 
 _KEY = "key"  # what revokes it
 

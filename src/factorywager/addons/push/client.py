@@ -5,7 +5,7 @@ import os
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import PlatformError
 from factorywager.flow import Deadline
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
     from .hosts.host import Call, Host, Listing
 
-T = TypeVar("T")
 
 _MAX_OUTPUT: Final = 16 << 20  # bytes
 _MAX_MESSAGE: Final = 1500  # characters of a CLI's error or warning
@@ -79,7 +78,7 @@ class HostClient:
             return None
         return (yield from self.read_json(arguments, "list the secrets", self._host.parse_listing))
 
-    def read_json(self, arguments: Sequence[str], action: str, parse: Callable[[Any], T]) -> Flow[T]:
+    def read_json[T](self, arguments: Sequence[str], action: str, parse: Callable[[Any], T]) -> Flow[T]:
         """Run a call that prints JSON, and return what ``parse`` makes of that."""
         hint = f"check that {self._name} is logged in, and finds your project from {self.directory}"
         output = yield from self.run(arguments, action, hint)

@@ -1,6 +1,6 @@
 """Decide what a push does with each secret, from its local value, the host's list and the last push. No I/O."""
 
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from factorywager.project.deployment.pushed_copies import is_removed
 from factorywager.project.outcome import ValueStatus
@@ -13,8 +13,8 @@ if TYPE_CHECKING:
 
     from .hosts.host import Listing
 
-Action: TypeAlias = Literal["add", "update", "delete", "unchanged", "skip"]
-SkipReason: TypeAlias = Literal[
+type Action = Literal["add", "update", "delete", "unchanged", "skip"]
+type SkipReason = Literal[
     "exists",
     "changed",
     "removed",

@@ -3,7 +3,7 @@
 import os
 from contextlib import closing, suppress
 from itertools import accumulate
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from factorywager.errors import CanceledError, ConflictError, FactoryWagerError, UnavailableError
 from factorywager.model import __version__
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 # `revoke` ends a value that the entries no longer have, while `replace` and `undo` end the stored one, so no push can
 # come first. `plan` is any other dry run.
-Action: TypeAlias = Literal["revoke", "plan", "replace", "undo"]
+type Action = Literal["revoke", "plan", "replace", "undo"]
 
 
 class HostInUseError(ConflictError):

@@ -4,7 +4,7 @@ import os
 import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from factorywager.api.results import RotationInfo
 from factorywager.errors import ArgumentValueError, BestPracticeWarning, NotFoundError, warn
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from factorywager.api.secrets_base import SecretsBase
 
     from .host_guard import AffectedHost, Revocation
-
-T = TypeVar("T")
 
 
 class ServiceRotations:
@@ -81,7 +79,7 @@ class ServiceRotations:
 
         return self._run_locked(act)
 
-    def _run_locked(
+    def _run_locked[T](
         self,
         act: Callable[[Rotations], Flow[T]],
         ask: Callable[[str], Secret] | None = None,

@@ -4,7 +4,7 @@ import os
 import socket
 import sys
 from importlib.machinery import PathFinder
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from factorywager.addons.broker.brokered_run import BrokeredRun
 from factorywager.addons.broker.environment import build_proxy_environment
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from factorywager.running.options import Options
     from factorywager.running.resources import RunResources
 
-T = TypeVar("T")
 _INTERRUPTED: Final = 130  # Ctrl-C, as shells and bubblewrap report it
 
 
@@ -183,7 +182,7 @@ class _RegistryCredentials:
 
         return self._read(lambda: Passwords(self._session.operations).get(service, user))
 
-    def _read(self, begin: Callable[[], Flow[T]]) -> T | None:
+    def _read[T](self, begin: Callable[[], Flow[T]]) -> T | None:
         if self._has_failed:
             return None
         try:

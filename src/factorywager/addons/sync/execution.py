@@ -3,7 +3,7 @@
 from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import groupby
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
 from factorywager.flow import Flow
@@ -22,8 +22,7 @@ if TYPE_CHECKING:
     from .base import SyncBase
     from .remote import SyncRemote
 
-T = TypeVar("T")
-_BatchResult: TypeAlias = tuple[dict[str, T | FactoryWagerError], StoreError | None]
+type _BatchResult[T] = tuple[dict[str, T | FactoryWagerError], StoreError | None]
 
 _BATCH_SIZE: Final = 32  # changes between two records of the entries in sync; the next run finds those of a killed one
 _ORDER: Final = (SyncAction.PULL, SyncAction.PUSH, SyncAction.DELETE_HERE, SyncAction.DELETE_THERE)
@@ -187,7 +186,7 @@ class PlanExecutor:
     def _target(self, change: EntryChange) -> SyncSide:
         return self._there if change.action.changes_remote else self._here
 
-    def _try_each(
+    def _try_each[T](
         self, changes: Sequence[EntryChange], step: Callable[[EntryChange], Flow[T]]
     ) -> Flow[_BatchResult[T]]:
         """Apply a step to changes of one kind: concurrently, if it is slow and the target has conditional writes.

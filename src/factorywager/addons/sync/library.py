@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from factorywager.api.discovery import list_program_files, list_search_folders
 from factorywager.api.results import SyncChange, SyncPlan
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from factorywager.api.secrets_base import SecretsBase
     from factorywager.api.signatures import SyncPermissions
     from factorywager.project.manifest.compiled import Manifest
-
-T = TypeVar("T")
 
 
 class ServiceSync:
@@ -63,7 +61,7 @@ class ServiceSync:
 
         return self._run(act)
 
-    def _run(self, act: Callable[[Syncer], Flow[T]]) -> Flow[T]:
+    def _run[T](self, act: Callable[[Syncer], Flow[T]]) -> Flow[T]:
         ours, theirs = self._secrets.operations, self._other.operations
         remote = SyncRemote(
             name="",

@@ -1,11 +1,11 @@
 """Decide what `fw team push` or `fw team pull` does with one secret, from the three-way merge. No I/O."""
 
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from .merging import EntryChange, SyncAction
 from .side import ABSENT, ProtectedState
 
-Verdict: TypeAlias = Literal[
+type Verdict = Literal[
     "add",
     "update",
     "overwrite",  # a change on the target is discarded

@@ -6,7 +6,7 @@ The terminal UI runs exactly these commands, so it can do nothing that the comma
 import re
 import shlex
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason, FixableDetail
 from factorywager.model import Ref
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from factorywager.addons.diagnostics.overview.overview import Overview
     from factorywager.cli.options import CommonOptions
 
-RunMode: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
+type RunMode = Literal["at once", "asks", "completed", "terminal"]
 """How a command runs: at once; once confirmed; once completed and confirmed; or, once confirmed, with the terminal."""
 
 _COMMAND: Final = re.compile(r"`fw ([^`]+)`")

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from enum import Enum
 from functools import partial
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from rich.cells import chop_cells
 
@@ -38,8 +38,8 @@ class Tone(Enum):
     GOOD = "good"
 
 
-StyledText: TypeAlias = tuple[str, Tone]
-Cells: TypeAlias = Sequence[tuple[str, Tone, int]]
+type StyledText = tuple[str, Tone]
+type Cells = Sequence[tuple[str, Tone, int]]
 
 _NO_MARK: Final = ("", Tone.PLAIN)
 MARKS: Final = {

@@ -2,7 +2,7 @@
 
 import time
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from factorywager.flow.progress import Progress, search_progress
 
@@ -11,7 +11,6 @@ if TYPE_CHECKING:
 
     from factorywager.cli.output import Output
 
-T = TypeVar("T")
 
 _INITIAL_DELAY: Final = 0.5  # seconds; work that takes less shows no progress
 
@@ -67,7 +66,7 @@ def make_step_progress(output: Output) -> ProgressLine:
     return ProgressLine(output, _format_count, every=0.1)
 
 
-def track_steps(output: Output, what: str, steps: Collection[T]) -> Iterator[T]:
+def track_steps[T](output: Output, what: str, steps: Collection[T]) -> Iterator[T]:
     """Yield the steps, and show `make_step_progress` meanwhile."""
     with make_step_progress(output) as show_progress:
         for done, step in enumerate(steps):

@@ -7,7 +7,7 @@ in the store that the records are about.
 import os
 import re
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError, NotFoundError
 from factorywager.flow import Flow
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from factorywager.stores.vault.salvage import RepairResult
     from factorywager.stores.vault.store import VaultStore
 
-T = TypeVar("T")
 
 # Marks the same store at another address; see `records.vaults.find_record_directory`.
 _NUMERIC_SUFFIX: Final = re.compile(r"-\d+$")
@@ -151,7 +150,7 @@ def _repair_vault(vault: VaultStore, operations: Operations) -> Flow[RepairResul
     return result
 
 
-def _with_vault(
+def _with_vault[T](
     records: RecordVaultLocation,
     operations: Operations,
     settings: Settings,

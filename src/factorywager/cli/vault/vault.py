@@ -4,7 +4,7 @@ These run through the middleware like any other operation, so observers and the 
 """
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 from factorywager.errors import AuthenticationError, CorruptError, NotFoundError
 from factorywager.flow import Flow
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from factorywager.stores.vault.store import VaultStore
     from factorywager.stores.vault.wire import Mode
 
-T = TypeVar("T")
 
 _MISTAKE_HINT = (
     "the vault was not set aside; check the passphrase or the vault's environment variables, and try again; if you "
@@ -110,7 +109,7 @@ class VaultOperations:
 
         return self._operations.administer(Verb.REPAIR, repair)
 
-    def _administer(self, verb: Verb, action: Callable[[VaultAdmin, Terms], Flow[T]]) -> Flow[T]:
+    def _administer[T](self, verb: Verb, action: Callable[[VaultAdmin, Terms], Flow[T]]) -> Flow[T]:
         def administer(store: Store, terms: Terms) -> Flow[T]:
             return action(cast("VaultStore", store).admin, terms)
 

@@ -2,9 +2,9 @@
 
 import re
 from collections.abc import Iterator
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
-TomlPath: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
+type TomlPath = tuple[str | int, ...]  # into nested values: names and numbers
 
 _SPACE: Final = re.compile(r"(?:[ \t\r\n\ufeff]+|#[^\n]*)*")
 _STRING: Final = re.compile(r'"""(?:[^\\]|\\.)*?"{3,5}|\'\'\'.*?\'{3,5}|"(?:[^"\\]|\\.)*"|\'[^\']*\'', re.DOTALL)

@@ -4,7 +4,7 @@ import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from factorywager.stores.abilities import Former, PreviousVersionRows
     from factorywager.stores.store import Store, Terms
 
-T = TypeVar("T")
 
 FORMAT: Final = StoredFormat("previous versions and expiry dates", 1)  # of how the entries of the vault are used
 FORMAT_REF: Final = Ref(HISTORY_SERVICE, "format")  # no expiry date has such a name: see `_encode_ref`
@@ -220,7 +219,7 @@ class HistoryArchive:
         """Close the vault; it opens again when it is next used."""
         self._vault.close()
 
-    def _read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
+    def _read[T](self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         def read(entries: VaultEntries) -> T:
             _check_format(entries)
             return action(entries)

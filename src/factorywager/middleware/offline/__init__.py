@@ -7,7 +7,7 @@ that they write is derived from one.
 `OfflineMiddleware` is in this file, and the encrypted cache in `copies`.
 """
 
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import (
     AccessDeniedError,
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 
     from .copies import CachedValues, OfflineCache
 
-T = TypeVar("T")
 
 _READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
 
@@ -116,7 +115,7 @@ class OfflineMiddleware:
             )
         return response
 
-    def _try_cache(self, context: OperationContext, flow: Flow[T]) -> Flow[T | None]:
+    def _try_cache[T](self, context: OperationContext, flow: Flow[T]) -> Flow[T | None]:
         """Run a flow on the offline cache. Its failure is a warning and does not fail the operation."""
         try:
             return (yield from flow)

@@ -4,7 +4,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
-from typing import Final, TypeVar
+from typing import Final
 
 from factorywager.errors import AuthenticationError, LockedError, PlatformError
 from factorywager.flow.request import pause_deadlines
@@ -16,8 +16,6 @@ from factorywager.model.ref import HELPERS_SERVICE, escape_text
 from factorywager.model.settings import has_display
 from factorywager.system.pinentry import Pinentry, list_pinentries
 from factorywager.system.terminal.prompts import Prompts, is_in_foreground
-
-T = TypeVar("T")
 
 ATTEMPTS: Final = 3
 _USE_TERMINAL_HINT: Final = "run the command in the foreground of a terminal"
@@ -107,7 +105,7 @@ class UserPrompter:
                 return terminal.passphrase(label)
         return self._show_dialog({"SETPROMPT": f"{label.replace('_', '__')}:"}, Pinentry.ask_secret)
 
-    def ask_until_correct(self, label: str, attempt: Callable[[Secret], T | None]) -> T:
+    def ask_until_correct[T](self, label: str, attempt: Callable[[Secret], T | None]) -> T:
         """Ask up to three times, until ``attempt`` returns something. The answer is wiped afterwards.
 
         Raises:
@@ -179,7 +177,7 @@ class UserPrompter:
                 terminal.tell(f"{escape_text(self._purpose)}\n")
             yield terminal
 
-    def _show_dialog(self, texts: Mapping[str, str], ask: Callable[[Pinentry], T]) -> T:
+    def _show_dialog[T](self, texts: Mapping[str, str], ask: Callable[[Pinentry], T]) -> T:
         self.require_can_prompt()
         self._close_notice()
         texts = {**self._describe_dialog(), **texts}

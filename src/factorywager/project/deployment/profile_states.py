@@ -7,7 +7,7 @@ command or an unreadable source may have the value.
 
 import warnings
 from contextlib import ExitStack, closing, suppress
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from factorywager.errors import AccessError, DeadlineError, FactoryWagerError, NotFoundError
 from factorywager.model.paths import format_path
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import Manifest
     from factorywager.project.resolver import Resolver
 
-Label: TypeAlias = Literal[
+type Label = Literal[
     "set",
     "default",
     "generated",

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from contextlib import closing
 from functools import cached_property
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, get_args
+from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
 
 from factorywager.project.inventory import ValueLocation, take_inventory
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import Manifest
     from factorywager.project.resolver import Resolver
 
-ValueOrigin: TypeAlias = Literal["profile", "inherited", "environment", "dotenv"]  # most trusted first
+ValueOrigin = Literal["profile", "inherited", "environment", "dotenv"]  # most trusted first
 
 
 class OutsideSource(NamedTuple):

@@ -6,14 +6,14 @@ Turborepo passes these variables on, because they begin with ``TURBO_``. ``enter
 
 import json
 from collections.abc import Iterable, Mapping
-from typing import Final, TypeAlias
+from typing import Final
 
 from factorywager.model.paths import make_relative_path
 from factorywager.model.settings import APPS_VARIABLE, DROPPED_VARIABLE, ENTERED_APP_VARIABLE
 
 from .preload import SETTING_VARIABLES
 
-AppValues: TypeAlias = Mapping[str, str | None]  # ``None`` removes the root's value, so that the app's loader decides
+type AppValues = Mapping[str, str | None]  # ``None`` removes the root's value, so that the app's loader decides
 
 _ROOT: Final = 0  # the number under which the root's values are
 

@@ -1,12 +1,12 @@
 """The definition of a value type, and of the options that it takes."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 
 from factorywager.model.named_tuple import NamedTuple
 
 # The form of an option's own value in a manifest.
-OptionShape: TypeAlias = Literal["integer", "number", "boolean", "text", "texts", "type"]
+type OptionShape = Literal["integer", "number", "boolean", "text", "texts", "type"]
 
 PYTHON_TYPES: Final[Mapping[OptionShape, type | tuple[type, ...]]] = {
     "integer": int,

@@ -3,13 +3,11 @@
 import re
 import warnings
 from collections.abc import Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from factorywager.model.fields import InvalidValueError, make_count_error
 
 from .kind import KindOption, ValueKind
-
-N = TypeVar("N", int, float)
 
 _YES: Final = frozenset({"1", "true", "yes", "on"})
 _NO: Final = frozenset({"0", "false", "no", "off"})
@@ -56,7 +54,7 @@ def _parse_float(text: str, options: Mapping[str, Any]) -> float:
     return _check_bounds(float(text), options)
 
 
-def _check_bounds(number: N, options: Mapping[str, Any]) -> N:
+def _check_bounds[N: (int, float)](number: N, options: Mapping[str, Any]) -> N:
     if number < options.get("min", number):
         raise InvalidValueError(f"must be at least {options['min']}")
     if number > options.get("max", number):

@@ -5,7 +5,7 @@ It is a JSON document with typed views, so that it can be cached and read again 
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import Ref, variable_to_entry_name
@@ -13,7 +13,6 @@ from factorywager.model.ref import Ref, variable_to_entry_name
 if TYPE_CHECKING:
     from .requests import AllowedRequest
 
-T = TypeVar("T")
 
 DEFAULT_PROFILE: Final = "default"  # the profile that exists without a declaration
 
@@ -102,7 +101,7 @@ class ViolatedGroup(NamedTuple):
         )
 
 
-class _OptionalKey(Generic[T]):
+class _OptionalKey[T]:
     """An attribute that reads the key of the same name from a declaration's table; ``None`` if no file sets it."""
 
     def __set_name__(self, owner: object, name: str) -> None:

@@ -5,7 +5,7 @@ A later file wins, key by key.  A value that is a table replaces the one before 
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 
 from factorywager.formats.structured.toml_text import TomlPath
 from factorywager.model.named_tuple import NamedTuple
@@ -14,7 +14,7 @@ from .grammar import LOCAL_KEYS, SECRET, USER_TABLES
 from .problem import FilePosition, ManifestProblem
 from .tree import ManifestTree
 
-LayerRole: TypeAlias = Literal["user", "project", "local"]
+type LayerRole = Literal["user", "project", "local"]
 
 DECLARATION_START: Final = ""  # stands for a key: where a declaration itself begins
 ALL_DECLARATIONS: Final = ""  # stands for a declaration: the defaults of all

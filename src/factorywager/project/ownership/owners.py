@@ -9,7 +9,7 @@ its own ``.git`` (`guard.find_ownership`); all other cases are in `claims`.
 """
 
 import os
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 
 from factorywager.errors import CorruptError
 from factorywager.model.digests import blake2b
@@ -23,7 +23,7 @@ FORMAT: Final = StoredFormat("the record of a service's owner", 1)
 LOCAL_PREFIX: Final = "local."
 BUILT_IN_PREFIX: Final = "com.factorywager."
 
-Relation: TypeAlias = Literal["own", "shared", "unowned", "foreign"]
+type Relation = Literal["own", "shared", "unowned", "foreign"]
 
 _MAX_BYTES: Final = 1 << 20  # bytes of one record
 _MAX_LINE: Final = 4096  # bytes of a reflog's first line

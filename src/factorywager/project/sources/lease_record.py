@@ -1,7 +1,7 @@
 """`LeaseRecord`: the lease that a source in the manifest describes. The `leases` add-on obtains it."""
 
 from collections.abc import Callable, Mapping
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
@@ -42,7 +42,7 @@ class LeaseRecord(NamedTuple):
         return f"{issuer} {self.means.get(key, '')}".rstrip()
 
 
-AuthLookup: TypeAlias = Callable[[str, Deadline], Flow[Secret | None]]
+type AuthLookup = Callable[[str, Deadline], Flow[Secret | None]]
 """The credential that the source's table ``auth`` names by a key, such as ``key``; ``None`` if it names none."""
 
 

@@ -1,7 +1,7 @@
 """Ask `TeamCheckout` through the middleware. Each function takes the operations on a team store."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 from factorywager.model.operation import Verb
 
@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from factorywager.stores.team.checkout import Purpose, Readers, TeamCheckout
     from factorywager.stores.team.rollback import BranchVersion, MainBranches
     from factorywager.stores.team.store import TeamStore
-
-T = TypeVar("T")
 
 
 def read_lineages(team: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, Sequence[str]]]:
@@ -81,12 +79,12 @@ def is_outsider(team: Operations, service: str) -> Flow[bool]:
     return False
 
 
-def _ask_checkout(team: Operations, ask: Callable[[TeamCheckout, Terms], Flow[T]]) -> Flow[T]:
+def _ask_checkout[T](team: Operations, ask: Callable[[TeamCheckout, Terms], Flow[T]]) -> Flow[T]:
     operations = team.internally("compared with the team files seen before")
     return operations.administer(Verb.STATUS, lambda store, terms: ask(cast("TeamStore", store).checkout, terms))
 
 
-def _ask_main_branches(team: Operations, ask: Callable[[MainBranches, Terms], Flow[T]]) -> Flow[T]:
+def _ask_main_branches[T](team: Operations, ask: Callable[[MainBranches, Terms], Flow[T]]) -> Flow[T]:
     from factorywager.stores.team.rollback import MainBranches
 
     def ask_store(store: Store, terms: Terms) -> Flow[T]:

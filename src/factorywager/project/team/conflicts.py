@@ -1,7 +1,7 @@
 """Describe a merge conflict in the team file. Every command uses these words, for every member."""
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import FactoryWagerError, again
 from factorywager.model import Ref
@@ -15,12 +15,11 @@ if TYPE_CHECKING:
     from factorywager.operations import Operations
     from factorywager.project.hints import HintBuilder
 
-K = TypeVar("K")
 
 _RESOLVE: Final = "team resolve"
 
 
-def add_advice(
+def add_advice[K](
     team: Operations, errors: Mapping[K, FactoryWagerError], hints: HintBuilder
 ) -> Flow[dict[K, FactoryWagerError]]:
     """Return the errors of reading some entries, each conflict with a hint that works in this folder and checkout."""

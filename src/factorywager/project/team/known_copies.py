@@ -9,7 +9,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from factorywager.errors import StoreError
 from factorywager.model import Ref
@@ -18,8 +18,8 @@ from factorywager.model.home import records_directory
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.system.files.private import create_private, make_private_directory, try_remove
 
-ChangedSide: TypeAlias = Literal["neither", "own", "team", "unknown"]
-CopyDates: TypeAlias = tuple[datetime | None, datetime | None]  # when the user's entry and the team's last changed
+type ChangedSide = Literal["neither", "own", "team", "unknown"]
+type CopyDates = tuple[datetime | None, datetime | None]  # when the user's entry and the team's last changed
 
 _WRITTEN_SUFFIX: Final = ".written"  # ends the name of a record whose own entry has been written since
 

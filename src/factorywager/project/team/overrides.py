@@ -12,7 +12,7 @@ import os
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from factorywager.errors import StoreError
 from factorywager.model import Ref
@@ -20,7 +20,7 @@ from factorywager.system.files.private import create_private, make_private_direc
 
 from .known_copies import locate_records
 
-RecordKind: TypeAlias = Literal["override", "choice", "versions"]
+type RecordKind = Literal["override", "choice", "versions"]
 
 
 def record_override(

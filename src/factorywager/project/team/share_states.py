@@ -1,6 +1,6 @@
 """Whether the team has the user's values, for a folder and the apps below it."""
 
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal
 
 from factorywager.stores.team.file import STORE
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from factorywager.operations import Operations
     from factorywager.project.inventory import Inventory, ValueLocation
 
-ShareState: TypeAlias = Literal["shared", "changed", "not shared", "personal", "outdated"]
+type ShareState = Literal["shared", "changed", "not shared", "personal", "outdated"]
 
 
 class ShareStates:

@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext, suppress
 from datetime import UTC, datetime, timedelta
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Any, Final
 
 from factorywager.errors import (
     AuthenticationError,
@@ -31,8 +31,7 @@ from factorywager.stores.store import PLAIN, Store, Terms
 
 from .endpoints import AwsConfig
 
-T = TypeVar("T")
-_Credentials: TypeAlias = Mapping[str, str]  # as STS returns them, with ``Expiration`` in ISO 8601
+type _Credentials = Mapping[str, str]  # as STS returns them, with ``Expiration`` in ISO 8601
 
 _KEYS: Final = ("AccessKeyId", "SecretAccessKey", "SessionToken")
 _MARGIN: Final = timedelta(minutes=5)  # a session is renewed this long before it expires
@@ -196,7 +195,7 @@ class RoleSessions:
     def _delete(self, name: str) -> None:
         self._use_store(lambda store: store.delete(Ref(AWS_SESSIONS_SERVICE, name), self._terms))
 
-    def _use_store(self, action: Callable[[Store], Flow[T]]) -> T:
+    def _use_store[T](self, action: Callable[[Store], Flow[T]]) -> T:
         with closing(open_user_store()) as choice:
             return blocking.run(action(blocking.run(choice.choose(self._terms))))
 

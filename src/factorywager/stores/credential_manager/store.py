@@ -5,7 +5,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, TooLongError
 from factorywager.flow import Deadline, Flow, Work
@@ -20,10 +20,9 @@ if TYPE_CHECKING:
     from factorywager.stores.abilities import Diagnosis, Watch
     from factorywager.stores.snapshots import Snapshot
 
-T = TypeVar("T")
 
-Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
-ForeignEntries: TypeAlias = list[Foreign]
+type Infos = list[Info]  # inside the class, `list` is a method
+type ForeignEntries = list[Foreign]
 
 _PERSISTENCE: Final = {"local": advapi.LOCAL_MACHINE, "enterprise": advapi.ENTERPRISE}
 
@@ -191,7 +190,7 @@ class CredentialManagerStore:
         return _run_on_worker(lambda: delete_foreign(wanted), terms)
 
 
-def _run_on_worker(function: Callable[[], T], terms: Terms) -> Flow[T]:
+def _run_on_worker[T](function: Callable[[], T], terms: Terms) -> Flow[T]:
     """``function`` as a flow, on a worker thread in asyncio: each call waits for the local security authority."""
 
     def act() -> T:

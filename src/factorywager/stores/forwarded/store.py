@@ -6,7 +6,7 @@ import sys
 from base64 import b64decode
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Final, NoReturn, TypeVar
+from typing import Any, Final, NoReturn
 
 from factorywager.errors import AccessDeniedError, CorruptError, TooLongError, UnavailableError
 from factorywager.flow import Deadline, Flow, Work
@@ -18,8 +18,6 @@ from factorywager.stores.store import Options, Terms
 from factorywager.system.sockets import dial_unix
 
 from .protocol import MAX_REQUEST, MAX_RESPONSE, VersionError, decode_message, encode_message
-
-T = TypeVar("T")
 
 _NO_RESPONSE_MESSAGE: Final = "the machine that forwards the secrets did not respond"
 _RECONNECT_HINT: Final = (
@@ -55,7 +53,7 @@ class ForwardedStore:
     def close(self) -> None:
         pass
 
-    def _request(self, request: Mapping[str, object], parse: Callable[[dict[str, Any]], T], terms: Terms) -> Flow[T]:
+    def _request[T](self, request: Mapping[str, object], parse: Callable[[dict[str, Any]], T], terms: Terms) -> Flow[T]:
         line = yield Work(
             lambda: self._exchange(encode_message(request), terms.deadline), terms.deadline, _NO_RESPONSE_MESSAGE
         )

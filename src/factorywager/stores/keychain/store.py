@@ -1,7 +1,7 @@
 """`KeychainStore`: entries in the macOS Keychain, exactly as Bun writes them (semantics §2)."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import AccessDeniedError, DeadlineError, HistoryWarning, warn
 from factorywager.flow import Abandonable, Flow
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
 
     from .frameworks import Frameworks
 
-T = TypeVar("T")
 
 _TIMEOUT_HINT = "check the screen for a Keychain dialog, answer it and try again, or increase the timeout (timeout=)"
 
@@ -104,10 +103,10 @@ class KeychainStore:
 
     # --- internals ----------------------------------------------------------------------------
 
-    def _run_with_items(self, action: Callable[[KeychainItems], T], terms: Terms) -> Flow[T]:
+    def _run_with_items[T](self, action: Callable[[KeychainItems], T], terms: Terms) -> Flow[T]:
         return self._run_with_frameworks(lambda loaded: action(KeychainItems(loaded)), terms)
 
-    def _run_with_frameworks(self, action: Callable[[Frameworks], T], terms: Terms) -> Flow[T]:
+    def _run_with_frameworks[T](self, action: Callable[[Frameworks], T], terms: Terms) -> Flow[T]:
         def call() -> T:
             loaded = frameworks.load(*self._paths)
             loaded.check_process()

@@ -7,7 +7,7 @@ Source: Secret Service API draft (freedesktop.org), and libsecret's schema conve
 import struct
 from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from factorywager.errors import PlatformError
 from factorywager.model import Ref
@@ -49,7 +49,7 @@ OWNER_CHANGED: Final = (
 )
 
 
-EncryptedValue: TypeAlias = tuple[bytes, bytes]
+type EncryptedValue = tuple[bytes, bytes]
 """What is read of a struct ``(oayays)``: the initialisation vector and the encrypted value.  The session is the one
 that was asked for, and a value is the same with any content type."""
 

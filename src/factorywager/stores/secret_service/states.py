@@ -20,11 +20,11 @@ This package follows these tables and keeps no other state. The tests in ``test_
 """
 
 from collections.abc import Mapping
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from factorywager.model.named_tuple import NamedTuple
 
-ConnectionState: TypeAlias = Literal[
+type ConnectionState = Literal[
     "absent",
     "connected",  # the bus has accepted us
     "greeted",  # the daemon has answered a call that needs no session
@@ -34,7 +34,7 @@ ConnectionState: TypeAlias = Literal[
 """The states of a connection."""
 
 
-ConnectionEvent: TypeAlias = Literal[
+type ConnectionEvent = Literal[
     "connected",
     "greeted",
     "doubtful key",  # the daemon may have derived a different key: another handshake
@@ -106,7 +106,7 @@ class RetryPolicy(NamedTuple):
     pause: float = 0.0
 
 
-FailureKind: TypeAlias = Literal[
+type FailureKind = Literal[
     "object vanished",  # `VanishedError`
     "session lost",  # `StaleSessionError`
     "connection ended",  # `UnavailableError`, and the bus is closed
@@ -135,7 +135,7 @@ MAX_CACHED_PATH_ATTEMPTS: Final = 3
 MAX_LISTINGS: Final = 10
 
 
-ItemState: TypeAlias = Literal[
+type ItemState = Literal[
     "unknown",
     "known",  # the only item of one entry
     "unidentified",  # appeared or changed, and may be a known entry's second item: ask before trusting any
@@ -143,7 +143,7 @@ ItemState: TypeAlias = Literal[
 """The states of an item, by its path."""
 
 
-ItemEvent: TypeAlias = Literal[
+type ItemEvent = Literal[
     "found",  # by a search or a write of ours, alone, with no change since
     "signaled",  # ItemCreated or ItemChanged
     "deleted",  # ItemDeleted
@@ -175,7 +175,7 @@ ITEM_TRANSITIONS: Final[Mapping[ItemState, Mapping[ItemEvent, ItemState]]] = {
 }
 
 
-PromptState: TypeAlias = Literal[
+type PromptState = Literal[
     "ready",
     "shown",
     "cooling",
@@ -183,7 +183,7 @@ PromptState: TypeAlias = Literal[
 """The states of the prompts."""
 
 
-PromptEvent: TypeAlias = Literal[
+type PromptEvent = Literal[
     "shown",
     "completed",
     "dismissed",

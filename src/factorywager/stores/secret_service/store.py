@@ -1,7 +1,7 @@
 """`SecretServiceStore`: entries in GNOME Keyring, KWallet or KeePassXC, exactly as Bun writes them (semantics §2)."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from factorywager.errors import StoreError, UnavailableError
 from factorywager.flow import Flow, Work
@@ -16,16 +16,12 @@ from .prompts import DaemonPrompts
 from .translate import STORE, StaleSessionError, VanishedError
 
 if TYPE_CHECKING:
-    from typing import TypeAlias
-
     from factorywager.flow.progress import OnProgress
     from factorywager.model import Foreign, Info
     from factorywager.stores.abilities import Diagnosis, Stamps, Watch
 
-    Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
-    ForeignEntries: TypeAlias = list[Foreign]
-
-T = TypeVar("T")
+    type Infos = list[Info]  # inside the class, `list` is a method
+    type ForeignEntries = list[Foreign]
 
 
 class SecretServiceStore:
@@ -238,7 +234,7 @@ class SecretServiceStore:
 
         return self._run(lambda conversation: delete_foreign(conversation, wanted), terms)
 
-    def _run(self, act: Callable[[Conversation], Flow[T]], terms: Terms) -> Flow[T]:
+    def _run[T](self, act: Callable[[Conversation], Flow[T]], terms: Terms) -> Flow[T]:
         return run_conversation(self._connections, self._prompts, terms, act)
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from functools import cache
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError, UnavailableError
 from factorywager.flow import Flow, Work
@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from factorywager.system.branches import Branch
 
     from .unlocked_file import UnlockedTeamFile
-
-T = TypeVar("T")
 
 
 class _BranchAccess(TeamAccess):
@@ -109,7 +107,7 @@ class BranchStore(TeamStore):
         lines = [line for ref, line in self._last_values.items() if ref.service == service]
         return opened._replace(contents=opened.contents.with_lines(lines))
 
-    def _write(
+    def _write[T](
         self,
         service: str,
         change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]],

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from copy import copy
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from factorywager.errors import FactoryWagerError
 from factorywager.flow.joining import Join
@@ -15,10 +15,8 @@ if TYPE_CHECKING:
     from .file import TeamFileContents
     from .unlocked_file import UnlockedTeamFile
 
-T = TypeVar("T")
 
-
-class _PendingChange(Generic[T]):
+class _PendingChange[T]:
     """One flow's change. It has a ``result`` only once the file has been replaced."""
 
     result: T
@@ -28,7 +26,7 @@ class _PendingChange(Generic[T]):
         self.error: Exception | None = None
 
 
-def write_joined(
+def write_joined[T](
     access: TeamAccess, change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]], terms: Terms
 ) -> Flow[T]:
     """Like `TeamAccess.write`. A change that is rejected does not affect the others."""

@@ -4,7 +4,7 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from factorywager.errors import AuthenticationError, CorruptError, NotFoundError, StoreError, UnavailableError
 from factorywager.flow import Deadline, Flow, Lock, NonReentrantMutex, Work, forks
@@ -22,8 +22,6 @@ from .wire import STORE, ValueCipher, VaultHeader, derive_database_key
 if TYPE_CHECKING:
     from factorywager.stores.abilities import Stamp
     from factorywager.stores.store import Terms
-
-T = TypeVar("T")
 
 
 class ReopenNeeded(Exception):  # noqa: N818 - not a failure: the caller opens the vault again and continues
@@ -70,14 +68,14 @@ class VaultAccess:
 
     # --- as flows -----------------------------------------------------------------------------
 
-    def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
+    def read[T](self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         """The result of ``action``; ``absent`` if there has never been a vault."""
         try:
             return (yield from self._run(self.borrow, action, terms))
         except ReopenNeeded:
             return absent
 
-    def write(self, action: Callable[[VaultEntries], T], terms: Terms) -> Flow[T]:
+    def write[T](self, action: Callable[[VaultEntries], T], terms: Terms) -> Flow[T]:
         """The result of ``action``, which runs in one transaction.
 
         Raises:
@@ -91,7 +89,7 @@ class VaultAccess:
             yield from add_missing_copy(self, header, terms)
         return result
 
-    def _run(
+    def _run[T](
         self,
         context: Callable[[Deadline], AbstractContextManager[OpenVault]],
         action: Callable[[VaultEntries], T],

@@ -7,7 +7,7 @@ import os
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from factorywager.errors import CorruptError, StoreError, UnavailableError
 from factorywager.flow import Deadline, forks
@@ -21,7 +21,7 @@ from .wire import STORE
 if TYPE_CHECKING:
     import apsw
 
-Row: TypeAlias = tuple[Any, ...]
+type Row = tuple[Any, ...]
 
 _APPLICATION_ID = 0x66775661  # "fwVa"
 _SCHEMA_VERSION = 1

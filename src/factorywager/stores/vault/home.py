@@ -14,7 +14,6 @@ removed only after that.  A process that is killed at any point leaves one of th
 
 import contextlib
 import os
-from typing import TypeAlias
 
 from factorywager.errors import CorruptError, UnavailableError
 from factorywager.model.home import default_vault_directory
@@ -39,7 +38,7 @@ from .wire import (
 _HEADER = "vault.header"
 
 # Distinguishes a file from its successor of the same name.
-FileIdentity: TypeAlias = tuple[int, int, int, int]
+type FileIdentity = tuple[int, int, int, int]
 
 
 class CurrentHeader(NamedTuple):

@@ -9,7 +9,7 @@ Multiple Ciphers: a page ends with a 16-byte nonce and a 16-byte tag.
 """
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 if TYPE_CHECKING:
     from factorywager.model.locked import LockedBuffer
@@ -30,7 +30,7 @@ _INDEX_LEAF_PAGE, _TABLE_LEAF_PAGE, _INTERIOR_PAGE = (10, 13, 2)
 _POINTER_MAP_INTERVAL: Final = _USABLE // 5 + 1
 _ROOT: Final = 1
 
-PageRow: TypeAlias = tuple[Any, ...]
+type PageRow = tuple[Any, ...]
 
 
 class DamagedDatabase:

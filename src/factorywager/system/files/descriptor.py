@@ -6,7 +6,7 @@ import stat
 import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from factorywager.errors import (
     CLOSE_FILES,
@@ -22,7 +22,7 @@ from factorywager.flow.request import Deadline
 from factorywager.model.named_tuple import NamedTuple
 
 # What the program was doing with the file; it becomes a part of the message.
-FileAction: TypeAlias = Literal["read", "write to", "replace", "remove", "use"]
+type FileAction = Literal["read", "write to", "replace", "remove", "use"]
 
 _FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 _DENIED: Final = (errno.EACCES, errno.EPERM)

@@ -11,7 +11,7 @@ import stat
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Final, TypeAlias
+from typing import Final
 
 from factorywager.errors import ConflictError, NotFoundError
 from factorywager.flow.request import Deadline
@@ -35,7 +35,7 @@ _ACCESS_LIST: Final = "system.posix_acl_access"  # acl(5)
 
 _READ_TIMEOUT: Final = 10.0  # seconds for reading a regular file
 
-ContentMatcher: TypeAlias = Callable[[bytes], bool]
+type ContentMatcher = Callable[[bytes], bool]
 
 
 class Permissions(NamedTuple):

@@ -5,7 +5,7 @@ import ctypes
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 if sys.platform == "win32":
     import _winapi
@@ -18,7 +18,7 @@ PIPE_CLOSED_ERRORS: Final = (109, 232, 233)
 
 _UTF_8: Final = 65001
 
-ShowText: TypeAlias = Callable[[int, str], None]  # shows a text at the console behind a descriptor
+type ShowText = Callable[[int, str], None]  # shows a text at the console behind a descriptor
 
 
 class OutputWriter:

@@ -3,7 +3,7 @@
 import itertools
 from collections.abc import Callable, Collection, Iterator
 from functools import partial, wraps
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -13,8 +13,6 @@ from factorywager.stores.abilities import KeepsExpiry, KeepsVersions, Limited, L
 from factorywager.stores.provider import is_system_keyring
 from factorywager.stores.store import Store
 from factorywager.testing.caller import FACADES, Caller, callers
-
-T = TypeVar("T", bound=Callable[..., None])
 
 _numbers = itertools.count()
 
@@ -65,7 +63,7 @@ def keeps(store: Store, ability: type) -> bool:
     return isinstance(store, ability) or (ability in (KeepsExpiry, KeepsVersions) and is_system_keyring(store.name))
 
 
-def needs(ability: type) -> Callable[[T], T]:
+def needs[T: Callable[..., None]](ability: type) -> Callable[[T], T]:
     """Mark a test as needing a capability. Without it, the test checks that the facade fails with the reason."""
 
     def decorate(test: T) -> T:

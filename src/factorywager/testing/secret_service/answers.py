@@ -1,9 +1,9 @@
 """The types of a D-Bus reply (`Answer`) and of an error reply (`CallError`)."""
 
-from typing import Any, TypeAlias
+from typing import Any
 
-Answer: TypeAlias = tuple[str, tuple[Any, ...]]  # a signature and values
-Variant: TypeAlias = tuple[str, Any]
+type Answer = tuple[str, tuple[Any, ...]]  # a signature and values
+type Variant = tuple[str, Any]
 
 
 class CallError(Exception):

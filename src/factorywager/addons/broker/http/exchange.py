@@ -3,7 +3,7 @@
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 from urllib.parse import quote, unquote_to_bytes
 
 from factorywager.addons.broker.credential import BrokerCredential
@@ -23,7 +23,7 @@ from factorywager.project.manifest.requests import SECRET_MARKER, AllowedRequest
 from .aws_request import AwsRequest
 from .body_fields import parse_body_fields
 
-Headers: TypeAlias = Sequence[tuple[bytes, bytes]]
+type Headers = Sequence[tuple[bytes, bytes]]
 
 # Headers that identify the client or its origin.  They end up in logs, and no server reads a credential from them.
 _NO_SECRET_HEADERS: Final = frozenset({b"host", b"cookie", b"referer", b"origin", b"user-agent", b"via", b"forwarded"})

@@ -9,7 +9,7 @@ import re
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import nullcontext, suppress
 from hashlib import sha256
-from typing import Final, TypeAlias
+from typing import Final
 
 import h11
 
@@ -31,7 +31,7 @@ _PARSE_ERROR_MESSAGES: Final = {
 _NON_ASCII: Final = re.compile(rb"[\x80-\xff]")  # curl sends a URL as it was typed, which h11 rejects
 _DRAIN_TIMEOUT: Final = 5  # seconds in which a client that has its answer sends nothing more of its body
 
-Event: TypeAlias = "h11.Event | type[h11.NEED_DATA] | type[h11.PAUSED]"
+type Event = h11.Event | type[h11.NEED_DATA] | type[h11.PAUSED]
 
 
 class HttpPeer:

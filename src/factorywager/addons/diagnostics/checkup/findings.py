@@ -1,9 +1,9 @@
 """The results of a checkup: `Exposure`, its `ExposureFix`, and `CheckupGap`."""
 
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 # In the order of the table.
-ExposureKind: TypeAlias = Literal["dotenv", "mcp", "login", "shell", "text", "ssh-key", "environment", "store"]
+ExposureKind = Literal["dotenv", "mcp", "login", "shell", "text", "ssh-key", "environment", "store"]
 
 
 class Exposure(NamedTuple):

@@ -8,12 +8,12 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from shlex import quote
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from factorywager.errors import ConflictError, CorruptError, NotFoundError
 from factorywager.model.paths import identify_path
 
-Exists: TypeAlias = Callable[[str], bool]
+type Exists = Callable[[str], bool]
 
 # The first lines of a script that several tools may share. The undo of the last such tool removes it.
 SHARED_SCRIPT_HEADER: Final = "#!/bin/sh\n# made by `factorywager integrate`\n"

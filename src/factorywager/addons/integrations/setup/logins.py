@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from factorywager.errors import CorruptError, LockedError
 from factorywager.flow import Flow
@@ -13,7 +13,7 @@ from factorywager.operations.tool_credentials import rank_entries
 if TYPE_CHECKING:
     from factorywager.operations import Operations
 
-Entry: TypeAlias = tuple[str, str]  # service and name
+type Entry = tuple[str, str]  # service and name
 
 
 @dataclass

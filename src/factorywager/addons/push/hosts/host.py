@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple
 
 if TYPE_CHECKING:
     from factorywager.addons.push.client import HostClient
@@ -10,8 +10,8 @@ if TYPE_CHECKING:
     from factorywager.project.project import Project
     from factorywager.records.pushes import Destination, PushTarget
 
-Listing: TypeAlias = dict[str, str | None]  # each secret's modification time or digest, if the host reports one
-Changes: TypeAlias = Mapping[str, bytes | None]  # the new values; None deletes
+type Listing = dict[str, str | None]  # each secret's modification time or digest, if the host reports one
+type Changes = Mapping[str, bytes | None]  # the new values; None deletes
 
 _WARNING: Final = re.compile(r"\W*warn(ing)?\b", re.IGNORECASE)
 

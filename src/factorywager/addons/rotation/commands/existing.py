@@ -1,7 +1,7 @@
 """`rotate --status`, `--resume` and `--undo`, for the rotations of the command's store and of the team file."""
 
 from contextlib import ExitStack, closing, suppress
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from factorywager.addons.rotation.copies import strip_profile
 from factorywager.cli.changes.team_changes import get_team_copy_updater
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from .documents import RotationsShown
     from .rotate import Options
 
-    _Found: TypeAlias = list[tuple[Journal[RotationRecord], Rotations]]  # each with the rotations of its store
+    type _Found = list[tuple[Journal[RotationRecord], Rotations]]  # each with the rotations of its store
 
 
 def manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:

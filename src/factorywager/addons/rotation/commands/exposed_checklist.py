@@ -5,7 +5,7 @@ file which old ones are still valid, and the push records which hosts still have
 """
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from factorywager.addons.rotation.copies import read_text_values
 from factorywager.addons.rotation.exposure import describe_lost_access
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from factorywager.records.journal import Journal
     from factorywager.stores.team.admin import TeamStatus
 
-ExposedStep: TypeAlias = Literal["replace", "deploy", "revoke", "done"]
+type ExposedStep = Literal["replace", "deploy", "revoke", "done"]
 
 
 class ExposedItem(NamedTuple):

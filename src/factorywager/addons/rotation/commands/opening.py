@@ -4,7 +4,7 @@ import os
 import time
 from contextlib import closing, suppress
 from functools import partial
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from factorywager.addons.rotation.drivers import ENGINES, by_hand, make
 from factorywager.addons.rotation.rotations import Rotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.model import Secret
 
-    _AskForValue: TypeAlias = Callable[[Ref, str], Secret]  # gets the entry and the question
+    type _AskForValue = Callable[[Ref, str], Secret]  # gets the entry and the question
 
 
 def open_rotations(session: Session) -> Rotations:

@@ -20,7 +20,7 @@ Any other status means that the outcome is not known: the rotation stays where i
 
 import json
 from collections.abc import Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from factorywager.addons.rotation.driver import Facts, Means
 from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
@@ -35,8 +35,6 @@ OPTIONS: Final = {"command": "command to run, with its arguments", **RECIPE}
 
 _VERBS: Final = {"mint", "install", "verify", "drain", "revoke"}
 _FACTS: Final = {"overlap": bool, "mints": bool, "patience": int, "settling": int}
-
-T = TypeVar("T")
 
 
 def make(means: Means) -> Flow[CommandDriver]:

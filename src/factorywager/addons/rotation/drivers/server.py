@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import Any, ClassVar, Final, Self, TypeVar
+from typing import Any, ClassVar, Final, Self
 from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
 
 from factorywager.addons.rotation.driver import ContinuedMeans, Facts, Means
@@ -45,8 +45,6 @@ _PROBE_SHARE: Final = 0.25  # of a shorter timeout, so that the operation itself
 
 _LINE_ENDS: Final = "\r\n"  # which some programs leave behind a password
 _URL: Final = re.compile(r"(?P<scheme>[a-z0-9+]+)://(?:(?P<user>[^/?#]*)@)?(?P<hosts>[^/?#]*)(?P<rest>.*)", re.DOTALL)
-
-T = TypeVar("T")
 
 
 class ServerDriver(Generated):
@@ -298,7 +296,7 @@ class ServerDriver(Generated):
             hint="specify a secret with admin credentials (options=admin=NAME)",
         )
 
-    def run_blocking(self, function: Callable[[], T]) -> Flow[T]:
+    def run_blocking[T](self, function: Callable[[], T]) -> Flow[T]:
         """Run a function that blocks."""
         result: T = yield Work(function, self.deadline)
         return result

@@ -8,7 +8,7 @@ on the next run, and a sync can be undone for 30 days.
 side has changed since.
 """
 
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from factorywager.cli.options import CommonOptions, flag, option, parse_output_path
 from factorywager.cli.results import Result
@@ -20,8 +20,6 @@ from . import apply, plan, status, undo, watch
 
 if TYPE_CHECKING:
     from .documents import SyncPlanned, SyncStatus, SyncUndone
-
-O = TypeVar("O", bound=CommonOptions)  # noqa: E741 - options
 
 
 class Options(apply.Options):
@@ -58,7 +56,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned | SyncUndone |
     return cast("Result[Any]", result)
 
 
-def _narrow_options(options: Options, options_class: type[O], mode: str) -> O:
+def _narrow_options[O: CommonOptions](options: Options, options_class: type[O], mode: str) -> O:
     """Return the options of one mode, and reject those that it does not take."""
     names = [field.name for field in options_class.FIELDS]
     options.reject_other_options(mode, allowed=names)

@@ -1,7 +1,7 @@
 """What `fw secret move` does for a variable: every profile keeps its value under the new name, or nothing changes."""
 
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.cli.changes.remaining_values import is_place_of, make_reported_entries
 from factorywager.cli.changes.team_changes import find_outdated_copies, get_team_copy_updater
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
     from .declaring import PendingDeclaration
 
-_Move: TypeAlias = tuple[EntryLocation, EntryLocation]
+type _Move = tuple[EntryLocation, EntryLocation]
 
 
 class RenamePlan(NamedTuple):

@@ -7,14 +7,14 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from json import dumps
 from types import MappingProxyType
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from factorywager.model.operation import Verb
 from factorywager.model.ref import escape_text
 
 from .event import AuditEvent
 
-EventFormatter: TypeAlias = Callable[[AuditEvent, str], bytes]
+type EventFormatter = Callable[[AuditEvent, str], bytes]
 """Called with an event and this machine's name."""
 
 _MAX_MESSAGE: Final = 2_048  # octets of a message that receivers of syslog should take (RFC 5424, 6.1)

@@ -3,11 +3,11 @@
 import re
 from collections.abc import Callable, Iterator
 from importlib import import_module
-from typing import Final, TypeAlias
+from typing import Final
 
 from .env_read import EnvRead
 
-EnvReader: TypeAlias = Callable[[str], Iterator[EnvRead]]
+type EnvReader = Callable[[str], Iterator[EnvRead]]
 
 _BY_EXTENSION: Final = {
     "py": "python.find_reads",

@@ -2,9 +2,8 @@
 
 import ast
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TypeAlias
 
-PossibleValues: TypeAlias = Sequence[tuple[ast.expr, bool]]  # each with whether it is in a call with further arguments
+type PossibleValues = Sequence[tuple[ast.expr, bool]]  # each with whether it is in a call with further arguments
 
 
 def find_possible_values(nodes: Sequence[ast.AST]) -> Mapping[ast.AST, PossibleValues]:

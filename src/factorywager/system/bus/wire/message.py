@@ -10,7 +10,7 @@ Source: D-Bus Specification 0.43, "Type System", "Marshaling (Wire Format)", "Va
 import struct
 from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from factorywager.errors import PlatformError
 
@@ -20,7 +20,7 @@ MAX_VALUES: Final = 1_000_000
 MAX_DEPTH: Final = 64  # containers within each other, variants included ("Valid Signatures", "Message Format")
 MAX_SIGNATURE_LENGTH: Final = 255
 
-Type: TypeAlias = "str | tuple[str, tuple[Any, ...]]"  # a basic type or a variant, or a container and what is in it
+type Type = str | tuple[str, tuple[Any, ...]]  # a basic type or a variant, or a container and what is in it
 
 _FIXED: Final = {"y": "B", "b": "I", "n": "h", "q": "H", "i": "i", "u": "I", "x": "q", "t": "Q", "d": "d"}
 LITTLE_ENDIAN: Final = {code: struct.Struct(f"<{form}") for code, form in _FIXED.items()}
