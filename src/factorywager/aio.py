@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TYPE_CHECKING
+lazy import os
 
 from .api.arguments import MISSING, read_ref
 from .api.configuration import HybridConfigBase, SecretsManagerBase
@@ -12,10 +13,12 @@ from .api.sync import SyncBase
 from .errors import StoreError
 from .flow.verb import Asynchronous
 from .model import Ref
+lazy from .api import project
+lazy from .api.migration import migrate_variables
+lazy from .flow.asynchronous import run
 
 if TYPE_CHECKING:
     import builtins
-    import os
     from collections.abc import Awaitable, Coroutine, Sequence
     from typing import Any, Unpack
 
@@ -184,9 +187,6 @@ async def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
         AccessDeniedError: the manifest does not let applications read this value.
         StoreError: a source failed.
     """
-    from .api import project
-    from .flow.asynchronous import run
-
     return await run(project.resolve(name, where))
 
 
@@ -201,9 +201,6 @@ async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Projec
         NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: see `resolve`. One error
             covers all the variables.
     """
-    from .api import project
-    from .flow.asynchronous import run
-
     return await run(project.resolve_all(names, where))
 
 
@@ -225,11 +222,6 @@ async def load(
         NotFoundError, CorruptError, ArgumentValueError, StoreError: see `resolve_all`. No variable is set on failure.
         PlatformError: a secret is declared as a file, which only Linux supports without `fw run`.
     """
-    import os
-
-    from .api import project
-    from .flow.asynchronous import run
-
     return await run(project.load(override, os.environ, {"directory": directory, **where}))
 
 
@@ -246,9 +238,6 @@ async def migrate_from_env_file(secrets: AsyncSecrets | None = None) -> dict[str
     Returns:
         The name of the secret for each variable that was stored, such as ``{"DATABASE_HOST": "db-host"}``.
     """
-    from .api.migration import migrate_variables
-    from .flow.asynchronous import run
-
     return await run(migrate_variables(secrets, AsyncSecrets))
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING
+lazy import os
 
 from .api.arguments import MISSING, read_ref
 from .api.configuration import HybridConfigBase, SecretsManagerBase
@@ -13,10 +14,11 @@ from .errors import StoreError
 from .flow.blocking import run
 from .flow.verb import Blocking
 from .model import Ref
+lazy from .api import project
+lazy from .api.migration import migrate_variables
 
 if TYPE_CHECKING:
     import builtins
-    import os
     from collections.abc import Sequence
     from typing import Unpack
 
@@ -215,8 +217,6 @@ def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
         AccessDeniedError: the manifest does not let applications read this value.
         StoreError: a source failed.
     """
-    from .api import project
-
     return run(project.resolve(name, where))
 
 
@@ -231,8 +231,6 @@ def resolve_all(names: Sequence[str] | None = None, **where: Unpack[ProjectLooku
         NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: see `resolve`. One error
             covers all the variables.
     """
-    from .api import project
-
     return run(project.resolve_all(names, where))
 
 
@@ -256,10 +254,6 @@ def load(
         NotFoundError, CorruptError, ArgumentValueError, StoreError: see `resolve_all`. No variable is set on failure.
         PlatformError: a secret is declared as a file, which only Linux supports without `fw run`.
     """
-    import os
-
-    from .api import project
-
     return run(project.load(override, os.environ, {"directory": directory, **where}))
 
 
@@ -276,8 +270,6 @@ def migrate_from_env_file(secrets: Secrets | None = None) -> dict[str, str]:
     Returns:
         The name of the secret for each variable that was stored, such as ``{"DATABASE_HOST": "db-host"}``.
     """
-    from .api.migration import migrate_variables
-
     return run(migrate_variables(secrets, Secrets))
 
 

@@ -43,6 +43,8 @@ import errno
 import os
 import sys
 from typing import Any, ClassVar, Final
+lazy import warnings
+lazy from copy import copy
 
 
 class FactoryWagerError(Exception):
@@ -330,8 +332,6 @@ def join_hint(error: FactoryWagerError) -> str:
 
 def again[E: Exception](error: E) -> E:
     """Return a copy of an error, so that several callers can each attach their own secret to it."""
-    from copy import copy
-
     return copy(error)
 
 
@@ -395,8 +395,6 @@ _PACKAGE_DIR = os.path.dirname(__file__) + os.sep
 
 def warn(warning: str | Warning, kind: type[Warning]) -> None:
     """Warn at the program's line that called this library, past all frames of the library and of asyncio."""
-    import warnings
-
     level = 2
     frame = sys._getframe(1)
     while frame.f_back is not None and _is_internal_file(frame.f_code.co_filename):
@@ -407,8 +405,6 @@ def warn(warning: str | Warning, kind: type[Warning]) -> None:
 
 def warn_and_continue(warning: Warning) -> None:
     """Warn, but do not raise where warnings are errors, as under ``-W error``."""
-    import warnings
-
     try:
         warn(warning, type(warning))
     except type(warning):

@@ -13,6 +13,7 @@ from factorywager.flow.blocking import scrub_error
 from factorywager.model import Ref, Secret
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import NOT_UTF8_MESSAGE, NUL_MESSAGE, validate_name
+lazy from factorywager.model.utf8 import is_text
 
 if TYPE_CHECKING:
     from factorywager.middleware.observers import Observer
@@ -186,8 +187,6 @@ def read_text_value(value: object) -> Secret:
         ArgumentTypeError, ArgumentValueError: as `read_value`; also if it is not UTF-8 text.
     """
     secret = read_value(value)
-    from factorywager.model.utf8 import is_text
-
     if not is_text(secret):
         secret.wipe()
         raise ArgumentValueError(NOT_UTF8_MESSAGE)

@@ -19,6 +19,8 @@ from factorywager.model.partial_values import PartialValues
 from factorywager.model.ref import format_ref_arguments
 from factorywager.operations import Operations
 from factorywager.operations.follow import follow
+lazy from factorywager.model.utf8 import is_text
+lazy from factorywager.project.legacy_names import find_stored_spelling
 
 # The store's values of several entries of a service, or the failure of all.
 type BulkRead = PartialValues[Secret] | StoreError
@@ -85,8 +87,6 @@ def find_in_store_or_env(
 
     is_in_first_variable = value is not None and variable == variables[0]
     if tries_legacy_name and failure is None and not is_in_first_variable:
-        from factorywager.project.legacy_names import find_stored_spelling
-
         other = yield from find_stored_spelling(operations, ref)
         if other != ref:
             stored = yield from operations.require(other)
@@ -112,8 +112,6 @@ def _read_store(operations: Operations, ref: Ref, bulk_read: BulkRead | None) ->
         raise again(bulk_read)
     value = (yield from operations.get(ref)) if bulk_read is None else bulk_read.get(ref.name)
     if value is not None:
-        from factorywager.model.utf8 import is_text
-
         if not is_text(value):
             operations.text(ref, value)  # raises an error that names the entry
     return value

@@ -12,12 +12,22 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final, TextIO
 
+lazy from argcomplete import CompletionFinder
+
 from factorywager.errors import FactoryWagerError
+lazy from factorywager.formats.registry import NAMES as FORMATS
+lazy from factorywager.operations.named_listing import list_names
+lazy from factorywager.stores.registry import PROVIDERS
 
 from .command_tree import DESCRIPTIONS, VISIBLE
 from .options import CommonOptions
 from .parser import Completer, add_options
 from .registry import GROUPS, SPELLINGS, load
+lazy from .command_session import CommandSession
+lazy from .entries.naming import find_manifest
+lazy from .output import Output
+lazy from .powershell_completion import answer_request
+lazy from .project import current
 
 if TYPE_CHECKING:
     from .session import Session
@@ -36,7 +46,6 @@ def complete(
         open_session: makes the session in which a name is looked up, as `CommandSession` does.
         stream, finish: get the answer and the exit status, in place of the shell and the system.
     """
-    from argcomplete import CompletionFinder
 
     class Finder(CompletionFinder):
         def _init_debug_stream(self) -> None:
@@ -44,8 +53,6 @@ def complete(
 
     warnings.simplefilter("ignore")  # stderr is the terminal on which the user is typing
     if request := os.environ.get("_ARGCOMPLETE_WORDS"):
-        from .powershell_completion import answer_request
-
         sys.stdout.write(answer_request(build_line_parser(request), request))
         sys.stdout.flush()
         os._exit(0)
@@ -101,11 +108,6 @@ def _find_hidden_word(name: str) -> str:
 
 def complete_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
     """The variables of the project and its apps, and the other names in the services that the line so far selects."""
-    from factorywager.operations.named_listing import list_names
-
-    from .entries.naming import find_manifest
-    from .project import current
-
     names: list[str] = []
     with _open_session(parsed_args) as session:
         # The manifests come first, so that their variables are offered even if the store is locked.
@@ -136,8 +138,6 @@ def complete_services(prefix: str, parsed_args: Namespace, **_: object) -> list[
 
 
 def _complete_profiles(parsed_args: Namespace, **_: object) -> list[str]:
-    from .project import current
-
     with _open_session(parsed_args) as session:
         return list(current.load_project(session, ()).profiles)
     return []
@@ -146,9 +146,6 @@ def _complete_profiles(parsed_args: Namespace, **_: object) -> list[str]:
 @contextmanager
 def _open_session(parsed_args: Namespace) -> Iterator[Session]:
     """An error, such as a locked store, ends the block silently: TAB is not the moment for it."""
-    from .command_session import CommandSession
-    from .output import Output
-
     option_values: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
     output = Output()
     output.quiet = True
@@ -175,8 +172,6 @@ def _complete_commands(parsed_args: Namespace, **_: object) -> list[str]:
 
 
 def _complete_formats(**_: object) -> list[str]:
-    from factorywager.formats.registry import NAMES as FORMATS
-
     return list(FORMATS)
 
 
@@ -185,8 +180,6 @@ def _complete_from(*values: str) -> Completer:
 
 
 def _complete_stores(**_: object) -> list[str]:
-    from factorywager.stores.registry import PROVIDERS
-
     return list(PROVIDERS.names())
 
 

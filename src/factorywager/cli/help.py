@@ -8,12 +8,14 @@ from typing import Final
 from factorywager.errors import ArgumentValueError
 from factorywager.model import __version__
 from factorywager.system.terminal.width import terminal_width, wrap_lines
+lazy from factorywager.project.location import get_current_directory, may_have_project
 
 from .command_tree import DESCRIPTIONS, GUIDE_COMMANDS, SECTIONS, TOP_LEVEL, UTILITIES, format_example
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr
 from .reader import CommandLine
 from .registry import DISPLAY_NAMES, GROUPS, NAMES, SPELLINGS, get_display_name, load
+lazy from .parser import build_parser
 
 _COLUMN_SEPARATOR: Final = "   "  # separates two columns in a command's docstring
 
@@ -73,8 +75,6 @@ def _help(words: Sequence[str], options: Sequence[str]) -> int:
 
 def format_overview() -> str:
     """Return the top-level commands, and then the first steps in this directory, which stay on a short screen."""
-    from factorywager.project.location import get_current_directory, may_have_project
-
     title, first = "Get started, in a project with a .env file", _FIRST_STEPS["a .env file"]
     if may_have_project(get_current_directory()):
         title, first = "In this project", _FIRST_STEPS["a project"]
@@ -152,8 +152,6 @@ def print_command_help(typed: str, *, full: bool) -> int:
     Args:
         full: also print the rest of its docstring and the common options, as ``fw help COMMAND`` does.
     """
-    from .parser import build_parser
-
     command, name = load(typed), get_display_name(SPELLINGS[typed])
     purpose, _, details = (command.__doc__ or "").strip().partition("\n\n")
     parts = [reflow(purpose)]

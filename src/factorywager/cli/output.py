@@ -6,6 +6,10 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Any, Final
+lazy import re
+lazy from json import dumps
+lazy from select import select
+lazy from zlib import crc32
 
 from factorywager.errors import (
     BestPracticeWarning,
@@ -20,6 +24,12 @@ from factorywager.errors import (
 )
 from factorywager.model.ref import escape_text
 from factorywager.model.settings import REASON, STORE
+lazy from factorywager.model.home import state_directory
+lazy from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+lazy from factorywager.system.files.private import create_private, make_private_directory
+lazy from factorywager.system.terminal import windows_console
+lazy from factorywager.system.terminal.width import display_width, layout_table, terminal_width, wrap_lines
+lazy from factorywager.system.terminal.windows_console import enable_escapes, supports_escapes
 
 STDOUT: Final = 1
 STDERR: Final = 2
@@ -83,8 +93,6 @@ def write(data: bytes | memoryview) -> None:
 def _write_some(remaining: memoryview) -> int:
     try:
         if sys.platform == "win32" and os.isatty(STDOUT):
-            from factorywager.system.terminal import windows_console
-
             if windows_console.is_console(STDOUT):
                 with windows_console.enable_escapes(STDOUT):
                     windows_console.write_utf8(STDOUT, remaining)
@@ -93,8 +101,6 @@ def _write_some(remaining: memoryview) -> int:
     except BrokenPipeError:
         raise OutputClosed from None
     except BlockingIOError:  # a full pipe that the caller has made non-blocking, as Node does
-        from select import select
-
         select([], [STDOUT], [])
         return 0
     except OSError as error:
@@ -103,8 +109,6 @@ def _write_some(remaining: memoryview) -> int:
 
 def make_write_error(error: OSError) -> StoreError:
     """The error for a failed write to stdout."""
-    from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
-
     return DEFAULT_FILE_ERRORS.translate(error, "standard output", "write to")
 
 
@@ -149,8 +153,6 @@ class Output:
 
     def write_json(self, document: Any) -> None:
         """Print a JSON document, in ASCII only, so that it is safe on a terminal too."""
-        from json import dumps
-
         self.write(dumps(document, indent=2).encode() + b"\n")
 
     def write_table(self, headers: Sequence[str], rows: Sequence[Sequence[str]], droppable: Sequence[str] = ()) -> None:
@@ -160,8 +162,6 @@ class Output:
             droppable: heads of columns that a narrow terminal does not show, the least needed one first.
         """
         cells = [list(headers), *([escape_text(cell) for cell in row] for row in rows)]
-        from factorywager.system.terminal.width import layout_table, terminal_width
-
         width = terminal_width() if os.isatty(STDOUT) else None
         for number, lines in enumerate(layout_table(cells, width, droppable)):
             for line in lines:
@@ -232,8 +232,6 @@ class Output:
         if not _is_legacy_console(STDERR):
             write_stderr(f"\r\x1b[K{line}", end="")
             return
-        from factorywager.system.terminal.width import display_width
-
         write_stderr(f"\r{' ' * display_width(previous)}\r{line}", end="")
 
     def error(self, error: FactoryWagerError) -> None:
@@ -275,8 +273,6 @@ def fit_line(line: str, indent: int, descriptor: int = STDERR) -> str:
     """A line, broken at spaces so that it fits if the descriptor is a terminal; what follows is indented."""
     if not os.isatty(descriptor):
         return line
-    from factorywager.system.terminal.width import terminal_width, wrap_lines
-
     return "\n".join(wrap_lines(line, terminal_width(descriptor), indent, keeps_commands=True))
 
 
@@ -301,8 +297,6 @@ def write_stderr(text: str, end: str = "\n") -> None:
 def _enable_escapes(descriptor: int) -> AbstractContextManager[object]:
     """A Windows console interprets escape sequences only on request."""
     if sys.platform == "win32" and os.isatty(descriptor):
-        from factorywager.system.terminal.windows_console import enable_escapes
-
         return enable_escapes(descriptor)
     return nullcontext()
 
@@ -310,8 +304,6 @@ def _enable_escapes(descriptor: int) -> AbstractContextManager[object]:
 def _is_legacy_console(descriptor: int) -> bool:
     """Whether the descriptor is a Windows console that would print escape sequences as text."""
     if sys.platform == "win32" and os.isatty(descriptor):
-        from factorywager.system.terminal.windows_console import supports_escapes
-
         return not supports_escapes(descriptor)
     return False
 
@@ -345,8 +337,6 @@ def rewrite_as_options(text: str) -> str:
     The library names these in parentheses: ``(FACTORYWAGER_STORE=vault)`` becomes ``(--store vault)``, and
     ``(force=True)`` becomes ``(--force)``.
     """
-    import re
-
     named = rf"\(({'|'.join(HINT_OPTIONS)})(?:=|(?=\))|(?<==))(\)?)"
     return re.sub(named, lambda match: f"({HINT_OPTIONS[match[1]]}{match[2] or ' '}", text)
 
@@ -358,8 +348,6 @@ def adapt_program_name(text: str) -> str:
     """
     if sys.platform != "win32" or os.path.basename(sys.argv[0]).lower() in ("fw", "fw.exe"):
         return text
-    import re
-
     return re.sub(r"(?m)(^|`|[:;{|& ] )fw (?=[a-z])", r"\1factorywager ", text)
 
 
@@ -372,10 +360,6 @@ def is_new_notice(text: str, *, mark_seen: bool) -> bool:
     Args:
         mark_seen: whether it counts as seen from now on.  Where no mark can be made, everything is new.
     """
-    from zlib import crc32
-
-    from factorywager.model.home import state_directory
-
     state = state_directory()
     if state is None:
         return True
@@ -384,8 +368,6 @@ def is_new_notice(text: str, *, mark_seen: bool) -> bool:
     if os.path.lexists(path):
         return False
     if mark_seen:
-        from factorywager.system.files.private import create_private, make_private_directory
-
         with suppress(StoreError, OSError):  # a read-only home: the notice comes again
             make_private_directory(directory)
             create_private(path, b"")

@@ -4,6 +4,7 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
+lazy import configparser
 
 from factorywager.errors import DeadlineError, UnavailableError
 from factorywager.flow import Deadline, Flow
@@ -21,6 +22,9 @@ from factorywager.stores.variables import has_known_variables, is_network_variab
 from factorywager.system.processes import Command, RunProcess
 from factorywager.system.scheduler_environment import read_scheduler_environment
 from factorywager.system.timers import build_command
+lazy from factorywager.stores.kubernetes.cluster import Kubectl
+lazy from factorywager.stores.store import Terms
+lazy from factorywager.stores.team import storage
 
 if TYPE_CHECKING:
     from .session import Session
@@ -104,8 +108,6 @@ def _read_store_variables(store: str) -> tuple[dict[str, str], list[str]]:
 
 
 def _name_team_file(session: Session, directory: str) -> str:
-    from factorywager.stores.team import storage
-
     address = find_store_address("team", session.settings)
     path = storage.find(address)
     return "team" if not address and path == storage.find_nearest(directory) else f"team://{path}"
@@ -115,9 +117,6 @@ def _name_store(session: Session) -> str:
     """The store's address. For Kubernetes it has the context, because people switch the current one all day."""
     if session.store != "k8s":
         return session.settings.store
-    from factorywager.stores.kubernetes.cluster import Kubectl
-    from factorywager.stores.store import Terms
-
     address = find_store_address("k8s", session.settings)
     context, _, namespace = address.rpartition("/") if "/" in address else (address, "", "")
     if context and namespace:
@@ -168,8 +167,6 @@ def _reject_other_login(
 
 def _is_saved_aws_key() -> bool:
     """Whether the shell's key is also the one that the credentials file has for the selected profile."""
-    import configparser
-
     profile = os.environ.get("AWS_PROFILE") or os.environ.get("AWS_DEFAULT_PROFILE") or "default"
     parser = configparser.RawConfigParser()
     try:

@@ -1,13 +1,11 @@
 """Parse and format the command line's durations (``90d``) and times (``2027-01-31``)."""
 
 import contextlib
-from typing import TYPE_CHECKING, overload
+from typing import overload
+lazy import datetime
 
 from factorywager.errors import ArgumentValueError
 from factorywager.model.duration import UNITS, parse_duration
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 
 def parse_duration_option(text: str) -> int:
@@ -22,7 +20,7 @@ def parse_duration_option(text: str) -> int:
     return seconds
 
 
-def parse_future_time(text: str) -> datetime:
+def parse_future_time(text: str) -> datetime.datetime:
     """Parse a duration from now, a date, or a date and time, and return it in UTC.
 
     A time without a time zone is local time.
@@ -30,10 +28,8 @@ def parse_future_time(text: str) -> datetime:
     Raises:
         ArgumentValueError: the text is invalid, or the time has passed.
     """
-    from datetime import UTC, datetime
-
     moment = _parse_time(text, 1)
-    if moment <= datetime.now(UTC):
+    if moment <= datetime.datetime.now(datetime.UTC):
         raise ArgumentValueError("expected a time in the future")
     return moment
 
@@ -44,31 +40,27 @@ def parse_past_time(text: str) -> float:
     Raises:
         ArgumentValueError: the text is invalid, or the time is in the future.
     """
-    from datetime import UTC, datetime
-
     moment = _parse_time(text, -1)
-    if moment > datetime.now(UTC):
+    if moment > datetime.datetime.now(datetime.UTC):
         raise ArgumentValueError("expected a time in the past")
     return moment.timestamp()
 
 
 @overload
-def format_iso(moment: datetime) -> str: ...
+def format_iso(moment: datetime.datetime) -> str: ...
 @overload
-def format_iso(moment: datetime | None) -> str | None: ...
-def format_iso(moment: datetime | None) -> str | None:
+def format_iso(moment: datetime.datetime | None) -> str | None: ...
+def format_iso(moment: datetime.datetime | None) -> str | None:
     """A moment as JSON documents have it: ISO 8601, to the second."""
     return None if moment is None else moment.isoformat(timespec="seconds")
 
 
 def format_iso_seconds(seconds: float) -> str:
     """Format a Unix timestamp as ISO 8601 in UTC, to the second."""
-    from datetime import UTC, datetime
-
-    return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")
+    return datetime.datetime.fromtimestamp(seconds, datetime.UTC).isoformat(timespec="seconds")
 
 
-def format_local(moment: datetime | None, *, seconds: bool = False) -> str:
+def format_local(moment: datetime.datetime | None, *, seconds: bool = False) -> str:
     """A moment as tables show it, in this computer's time zone; ``-`` for none."""
     if moment is None:
         return "-"
@@ -77,23 +69,19 @@ def format_local(moment: datetime | None, *, seconds: bool = False) -> str:
     return f"{moment:%Y-%m-%d %H:%M:%S}" if seconds else f"{moment:%Y-%m-%d %H:%M}"
 
 
-def format_age(moment: datetime | None, now: datetime | None = None) -> str:
+def format_age(moment: datetime.datetime | None, now: datetime.datetime | None = None) -> str:
     """The time since a moment, in its largest unit: ``12d``; ``-`` for none."""
     if moment is None:
         return "-"
-    from datetime import UTC, datetime
-
-    seconds = max(0, int(((now or datetime.now(UTC)) - moment).total_seconds()))
+    seconds = max(0, int(((now or datetime.datetime.now(datetime.UTC)) - moment).total_seconds()))
     unit = next(unit for unit in ("d", "h", "m", "s") if seconds >= UNITS[unit] or unit == "s")
     return f"{seconds // UNITS[unit]}{unit}"
 
 
-def _parse_time(text: str, sign: int) -> datetime:
-    from datetime import UTC, datetime, timedelta
-
+def _parse_time(text: str, sign: int) -> datetime.datetime:
     try:
         if seconds := parse_duration(text):
-            return datetime.now(UTC) + sign * timedelta(seconds=seconds)
-        return datetime.fromisoformat(text).astimezone(UTC)
+            return datetime.datetime.now(datetime.UTC) + sign * datetime.timedelta(seconds=seconds)
+        return datetime.datetime.fromisoformat(text).astimezone(datetime.UTC)
     except ValueError, OverflowError:
         raise ArgumentValueError("expected a date such as 2027-01-31, or a duration such as 12h, 90d or 6w") from None

@@ -2,6 +2,7 @@
 
 import os
 from typing import TYPE_CHECKING, Final
+lazy from glob import glob
 
 from factorywager.errors import NotFoundError
 from factorywager.model.home import user_home
@@ -43,8 +44,6 @@ def _expand_wildcards(path: str) -> list[str]:
     drive, rest = os.path.splitdrive(path)
     if "*" not in rest and "?" not in rest:
         return [path]
-    from glob import glob
-
     parts = rest.replace("[", "[[]").replace("/", os.sep).split(os.sep)
     pattern = drive + os.sep.join("*" if part == "*.*" else part for part in parts)
     matches = sorted(glob(pattern, recursive=True, include_hidden=True), key=str.casefold)

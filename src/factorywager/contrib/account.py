@@ -12,6 +12,11 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from factorywager.model import Ref, Secret
+lazy from factorywager.model.ref import escape_text
+lazy from factorywager.model.storable import require_storable
+lazy from factorywager.stores.vault.store import VaultStore
+
+lazy from .redaction import Redactor
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -111,8 +116,6 @@ class Account:
 
     def whoami(self) -> None:
         """Show who is logged in."""
-        from factorywager.model.ref import escape_text
-
         with exits():
             sys.stdout.write(f"{escape_text(self._identify(self.token()))}\n")
 
@@ -130,7 +133,6 @@ class Account:
         from factorywager.cli.command_session import CommandSession
         from factorywager.cli.options import CommonOptions
         from factorywager.cli.output import Output
-        from factorywager.stores.vault.store import VaultStore
 
         class CustomersSession(CommandSession):
             """Leaves out what is about `factorywager` the program, which the user may not have."""
@@ -159,8 +161,6 @@ def _mark_as_one_line(error: Exception, token: str) -> None:
 
     It stays the exception that it is: Click shows its own, and the program may expect others.
     """
-    from .redaction import Redactor
-
     text = Redactor({"token": token}).text(str(error))
     error.__dict__[_LINE] = text if " " in text else f"{type(error).__name__}: {text}".removesuffix(": ")
     _install_excepthook()
@@ -187,7 +187,6 @@ def _install_excepthook() -> None:
 def _read_token(session: Session) -> Secret:
     """A token from a hidden prompt, or from standard input if it is not a terminal."""
     from factorywager.cli.terminal.secret_input import read_secret
-    from factorywager.model.storable import require_storable
 
     try:
         sys.stdin.fileno()

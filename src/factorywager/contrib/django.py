@@ -21,6 +21,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils.functional import SimpleLazyObject
 
 from factorywager.errors import DeadlineError, FactoryWagerError
+lazy from factorywager.blocking import Secrets, resolve
 
 _waits = True  # until a store does not answer in time: the others of its settings would take as long
 
@@ -84,8 +85,6 @@ def _now_or_later[T](find: Callable[[], T]) -> T:
 
 
 def _value(name: str, service: str | None, file: str) -> str:
-    from factorywager.blocking import Secrets, resolve
-
     try:
         if service is None:
             return resolve(name, directory=os.path.dirname(os.path.abspath(file)))

@@ -23,6 +23,16 @@ from factorywager.model.reference import is_reference
 from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE, PROFILE, is_behind_broker, may_prompt
 from factorywager.project.dotenv.layout import MAX_DOTENV_BYTES
 from factorywager.system.files.reading import encode_variable, read_regular_file
+lazy from factorywager.api.project import open_project
+lazy from factorywager.flow import blocking
+lazy from factorywager.formats.dotenv import find_commented_references
+lazy from factorywager.model.op_references import describe_unresolved, has_op_reference
+lazy from factorywager.operations import Operations, make_unlocker
+lazy from factorywager.project.dotenv.delivery.loading import find_base_layout, read_imported
+lazy from factorywager.project.dotenv.delivery.preloaded import disown_preloaded
+lazy from factorywager.project.location import may_have_project
+lazy from factorywager.project.nested_runs.inheritance import InheritedEnvironment, build_record_variables
+lazy from factorywager.stores.registry import open_store_lazily
 
 if TYPE_CHECKING:
     import builtins
@@ -57,8 +67,6 @@ class _DotEnv(main.DotEnv):
 
     def set_as_environment_variables(self) -> bool:
         """Set them, also where a reader that follows no references was first: ``flask run``, or an editor."""
-        from factorywager.project.nested_runs.inheritance import build_record_variables
-
         before = dict(os.environ)
         project, _ = self._project
         replaceable = self._list_replaceable(project)
@@ -115,28 +123,18 @@ class _DotEnv(main.DotEnv):
         is_selected = any(name in os.environ for name in (DELIVERED_VARIABLE, HOOK_STATE, PROFILE.variable))
         if not (self._has_references or (self._raw and is_selected)):
             return None, {}
-        from factorywager.flow import blocking
-
         return blocking.run(self._read_project(os.path.abspath(self.dotenv_path or "")))
 
     def _read_project(self, path: str) -> Flow[tuple[Resolver | None, builtins.dict[str, str]]]:
-        from factorywager.project.location import may_have_project
-
         folder = os.path.dirname(path)
         if not (self._has_references or may_have_project(identify_path(folder))):
             return None, {}
-        from factorywager.api.project import open_project
-
         try:
             opened = yield from open_project({"directory": folder}, override=self.override, follows_modes=False)
         except FactoryWagerError as error:
             if self._has_references and not isinstance(error, NotFoundError):
                 raise
             return None, {}
-        from factorywager.formats.dotenv import find_commented_references
-        from factorywager.project.dotenv.delivery.loading import find_base_layout, read_imported
-        from factorywager.project.dotenv.delivery.preloaded import disown_preloaded
-
         with opened as resolver:
             if not (self._has_references or resolver.manifest.dotenvs):
                 return resolver, {}
@@ -151,13 +149,9 @@ class _DotEnv(main.DotEnv):
 
     def _list_replaceable(self, resolver: Resolver | None) -> set[str]:
         """Return the variables that `fw` has set, and that this file replaces."""
-        from factorywager.project.nested_runs.inheritance import InheritedEnvironment
-
         if resolver is None:
             inherited = InheritedEnvironment(os.environ)
             return inherited.replaceable - inherited.reusable.keys()
-        from factorywager.project.dotenv.delivery.loading import find_base_layout
-
         inherited = resolver.inheritance
         has_profile = resolver.manifest.dotenvs and resolver.manifest.has_selected_profile
         if has_profile and find_base_layout(resolver, os.fspath(self.dotenv_path or "")) is None:
@@ -190,18 +184,13 @@ class _DotEnv(main.DotEnv):
 
 
 def _warn_of_op(variables: dict[bytes, bytes]) -> None:
-    from factorywager.model.op_references import describe_unresolved, has_op_reference
-
     if names := [os.fsdecode(name) for name, value in variables.items() if has_op_reference(os.fsdecode(value))]:
         warn(f"{describe_unresolved(names, 'the .env file')}; run `fw import`, or use `op run`", BestPracticeWarning)
 
 
 def _resolve_references(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     """The values of the references among some variables."""
-    from factorywager.flow import blocking
-    from factorywager.operations import Operations, make_unlocker
     from factorywager.running.references import find_references, resolve_references
-    from factorywager.stores.registry import open_store_lazily
 
     wanted = find_references(variables, "the .env file")
     if not wanted:

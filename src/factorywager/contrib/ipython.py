@@ -3,10 +3,17 @@
 import re
 from argparse import ArgumentParser
 from typing import TYPE_CHECKING, Any, NoReturn
+lazy import os
 
 from IPython.core.error import UsageError
 
 from factorywager.errors import FactoryWagerError
+lazy from factorywager.api import project
+lazy from factorywager.blocking import Secrets
+lazy from factorywager.flow import blocking
+lazy from factorywager.model import Ref
+lazy from factorywager.project.nested_runs.inheritance import build_record_variables
+lazy from factorywager.project.outcome import reveal_and_wipe
 
 from .redaction import Redactor
 
@@ -58,10 +65,6 @@ class _SecretsMagic:
             raise UsageError(f"{error} ({error.hint})" if error.hint else str(error)) from None
         self._redactor.add(hidden)
         if arguments.env:
-            import os
-
-            from factorywager.project.nested_runs.inheritance import build_record_variables
-
             os.environ.update({**values, **build_record_variables(values, None)})
         else:
             self._shell.push({re.sub(r"\W", "_", name): value for name, value in values.items()})
@@ -74,17 +77,10 @@ def _load_values(names: list[str], service: str | None) -> tuple[dict[str, str],
         NotFoundError, StoreError: they cannot be had.
     """
     if service is None:
-        from factorywager.api import project
-        from factorywager.flow import blocking
-        from factorywager.project.outcome import reveal_and_wipe
-
         choose = (lambda _: dict.fromkeys(names, True)) if names else None
         outcomes = blocking.run(project.read_variables({}, choose))
         texts = reveal_and_wipe(outcomes)
         return texts, {name: text for name, text in texts.items() if outcomes[name].declaration.secret}
-    from factorywager.blocking import Secrets
-    from factorywager.model import Ref
-
     with Secrets(service=service) as secrets:
         values = secrets.get_many(service, names or None)
         for name in names:

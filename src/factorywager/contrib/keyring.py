@@ -11,6 +11,9 @@ from keyring.credentials import Credential, SimpleCredential
 from keyring.errors import InitError, KeyringError, KeyringLocked, PasswordDeleteError, PasswordSetError
 
 from factorywager.errors import AccessError, FactoryWagerError, UnavailableError
+lazy from factorywager.api.arguments import read_text_value
+lazy from factorywager.flow import blocking
+lazy from factorywager.flow.blocking import scrub_error
 
 if TYPE_CHECKING:
     from factorywager.addons.integrations.passwords import Passwords
@@ -66,9 +69,6 @@ class Keyring(KeyringBackend):
         Raises:
             PasswordSetError: the password could not be stored.
         """
-        from factorywager.api.arguments import read_text_value
-        from factorywager.flow.blocking import scrub_error
-
         try:
             secret = read_text_value(password)
         except FactoryWagerError as error:
@@ -99,8 +99,6 @@ class Keyring(KeyringBackend):
 
     @staticmethod
     def _run[T](flow: Flow[T], otherwise: type[KeyringError]) -> T:
-        from factorywager.flow import blocking
-
         try:
             return blocking.run(flow)
         except AccessError as error:

@@ -9,13 +9,29 @@
 Those are the forms that pip up to 26.3 and uv up to 0.13 use, seen when they ran.
 """
 
+lazy import os
+lazy from json import dumps
+
+lazy from factorywager.addons.integrations.helpers.failures import record_failure
+lazy from factorywager.addons.integrations.passwords import Passwords
+lazy from factorywager.cli.options import BaseOptions, argument, option, optional
+lazy from factorywager.cli.output import write
+lazy from factorywager.cli.reader import HelpRequested, parse_options
+lazy from factorywager.cli.terminal.secret_input import read_stdin
+lazy from factorywager.detection.login import strip_login
+lazy from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
+lazy from factorywager.flow import Deadline
+lazy from factorywager.flow.blocking import run
+lazy from factorywager.model import Secret
+lazy from factorywager.model.storable import require_storable
+lazy from factorywager.system.terminal.prompts import Prompts
+
 # Nothing else here: `program` prepares the interpreter before anything large is imported.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from typing import NoReturn
 
-    from factorywager.addons.integrations.passwords import Passwords
     from factorywager.cli.output import Output
 
 _MISSING = 1  # as python-keyring's command; errors have the statuses of errors.py, which begin at 2
@@ -44,12 +60,6 @@ def _run(argv: Sequence[str], output: Output, alone: bool) -> int:
 
 
 def _answer(argv: Sequence[str]) -> int:
-    from factorywager.addons.integrations.passwords import Passwords
-    from factorywager.cli.options import BaseOptions, argument, option, optional
-    from factorywager.cli.output import write
-    from factorywager.cli.reader import HelpRequested, parse_options
-    from factorywager.errors import ArgumentValueError, StoreError
-
     class Options(BaseOptions):
         mode: str = option("--mode", "MODE", "", choices=("password", "creds"), default="password")
         output: str = option("--output", "FORMAT", "", choices=("plain", "json"), default="plain")
@@ -73,17 +83,12 @@ def _answer(argv: Sequence[str]) -> int:
         action = _store if options.verb == "set" else _remove
         return action(passwords, options.service, options.user)
     except StoreError as error:
-        from factorywager.addons.integrations.helpers.failures import record_failure
-        from factorywager.detection.login import strip_login
-
         record_failure("keyring", options.service, error)  # pip and uv go on without a password, and report nothing
         error.service = error.service and strip_login(error.service)
         raise
 
 
 def _show_password(passwords: Passwords, service: str, user: str, *, as_json: bool) -> int:
-    from factorywager.flow.blocking import run
-
     password = run(passwords.get(service, user))
     if password is None:
         return _MISSING
@@ -94,8 +99,6 @@ def _show_password(passwords: Passwords, service: str, user: str, *, as_json: bo
 
 
 def _show_credential(passwords: Passwords, service: str, user: str | None, *, as_json: bool) -> int:
-    from factorywager.flow.blocking import run
-
     if user is None:
         credential = run(passwords.newest(service))
     else:
@@ -115,8 +118,6 @@ def _check_lines(service: str, user: str, password: str) -> None:
     Raises:
         CorruptError: there would be more than they expect.
     """
-    from factorywager.errors import CorruptError
-
     if any(len(text.splitlines()) > 1 for text in (user, password)):
         raise CorruptError(
             "the password or user name contains a newline, which plain output cannot represent",
@@ -127,28 +128,14 @@ def _check_lines(service: str, user: str, password: str) -> None:
 
 
 def _show(texts: dict[str, str], *, as_json: bool) -> None:
-    from factorywager.cli.output import write
-
     if as_json:
-        from json import dumps
-
         write(dumps(texts).encode() + b"\n")
     else:
         write("".join(f"{text}\n" for text in texts.values()).encode())
 
 
 def _store(passwords: Passwords, service: str, user: str) -> int:
-    import os
-
-    from factorywager.cli.terminal.secret_input import read_stdin
-    from factorywager.flow import Deadline
-    from factorywager.flow.blocking import run
-    from factorywager.model import Secret
-    from factorywager.model.storable import require_storable
-
     if os.isatty(0):
-        from factorywager.system.terminal.prompts import Prompts
-
         secret = Prompts(True).secret(f"Password for {user!r} in {service!r}")
     else:
         secret = Secret.adopt(read_stdin(Deadline(30)))
@@ -157,9 +144,6 @@ def _store(passwords: Passwords, service: str, user: str) -> int:
 
 
 def _remove(passwords: Passwords, service: str, user: str) -> int:
-    from factorywager.errors import NotFoundError
-    from factorywager.flow.blocking import run
-
     if not run(passwords.delete(service, user)):
         raise NotFoundError("password not found", service=service, name=user)
     return 0

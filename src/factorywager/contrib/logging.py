@@ -8,6 +8,7 @@ from factorywager.model import Secret
 
 from .redaction import Redactor
 from .redaction.records import redact_record, resolve_exc_info
+lazy from .redaction import hooks
 
 
 def guard(values: Mapping[str, str | Secret] | None = None) -> None:
@@ -23,8 +24,6 @@ def guard(values: Mapping[str, str | Secret] | None = None) -> None:
     Raises:
         NotFoundError, StoreError: see `Redactor`.
     """
-    from .redaction import hooks
-
     hooks.redactor._add_or_read(values)
     hooks.install()
 
@@ -43,8 +42,6 @@ class RedactingFilter(logging.Filter):
     """
 
     def __init__(self, values: Mapping[str, str | Secret] | None = None) -> None:
-        from .redaction import hooks
-
         super().__init__()
         self._redactor = Redactor(values)
         hooks.install_reports(self._redactor)

@@ -6,6 +6,7 @@ from base64 import b64decode
 from collections import Counter
 from enum import IntEnum
 from typing import Final
+lazy from urllib.parse import unquote
 
 from . import lookalikes
 from .indirect_values import describe_indirect_value
@@ -74,8 +75,6 @@ def is_sample_token(text: str) -> bool:
 def classify_value(text: str) -> Appearance:
     """Classify a value that was found next to a secret-like name."""
     if _PERCENT.search(text):
-        from urllib.parse import unquote
-
         text = unquote(text, errors="replace")
     decoded = _decode_base64_text(text)
     if decoded is not None:

@@ -4,6 +4,8 @@ from functools import cache
 from itertools import groupby, product
 from string import ascii_lowercase
 from typing import Final
+lazy import zlib
+lazy from base64 import b64decode
 
 # A bit for each three letters, from aaa to zzz: whether words have them.  Counted in 36,000 words of manual pages in
 # eleven languages, of documentation and of source code.  Of random trigrams, 18 % are common;
@@ -34,9 +36,6 @@ _SHORT: Final = 16  # characters
 
 @cache
 def _load_common_trigrams() -> frozenset[str]:
-    import zlib
-    from base64 import b64decode
-
     bits = zlib.decompress(b64decode("".join(_COMMON_TRIGRAMS)))
     trigrams = enumerate(product(ascii_lowercase, repeat=3))
     return frozenset("".join(trigram) for index, trigram in trigrams if bits[index >> 3] >> (index & 7) & 1)

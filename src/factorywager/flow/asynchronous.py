@@ -1,5 +1,7 @@
 """The asyncio driver: the same loop as ``blocking.run``, with an ``await`` in it."""
 
+lazy import asyncio
+
 from factorywager.errors import UnavailableError, understood
 
 from . import forks
@@ -13,8 +15,6 @@ async def run[T](flow: Flow[T]) -> T:
     Raises:
         UnavailableError: a library other than asyncio drives this coroutine, such as trio.
     """
-    import asyncio
-
     forks.detect_fork()
     try:
         asyncio.get_running_loop()

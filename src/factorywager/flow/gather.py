@@ -3,11 +3,15 @@
 from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple
+lazy import asyncio
+lazy from queue import Empty, SimpleQueue
 
 from factorywager.errors import FactoryWagerError
 
 from . import blocking
 from .request import Deadline, Flow, Request
+lazy from . import asynchronous
+lazy from .threads import start_daemon_thread
 
 
 class FlowResult[T](NamedTuple):
@@ -44,10 +48,6 @@ class Gather[T](Request[list[FlowResult[T]]]):
     def perform(self) -> list[FlowResult[T]]:
         if len(self._flows) == 1:
             return [_run_flow(self._flows[0])]
-        from queue import Empty, SimpleQueue
-
-        from .threads import start_daemon_thread
-
         done: SimpleQueue[tuple[int, FlowResult[T] | BaseException]] = SimpleQueue()
 
         def task(number: int, flow: Flow[T]) -> None:
@@ -72,8 +72,6 @@ class Gather[T](Request[list[FlowResult[T]]]):
         return [self._make_timeout_result() if result is None else result for result in results]
 
     async def perform_async(self) -> list[FlowResult[T]]:
-        import asyncio
-
         tasks = [asyncio.ensure_future(_run_flow_async(flow)) for flow in self._flows]
         try:
             while (await asyncio.wait(tasks, timeout=self._deadline.remaining()))[1] and not self._deadline.passed:
@@ -96,8 +94,6 @@ def _run_flow[T](flow: Flow[T]) -> FlowResult[T]:
 
 
 async def _run_flow_async[T](flow: Flow[T]) -> FlowResult[T]:
-    from . import asynchronous
-
     try:
         return FlowResult(await asynchronous.run(flow), None)
     except FactoryWagerError as error:

@@ -3,8 +3,13 @@
 import time
 from collections.abc import Callable, Generator
 from typing import Any, Final
+lazy import asyncio
+lazy from queue import Empty, SimpleQueue
 
 from factorywager.errors import DeadlineError
+
+lazy from .threads import start_daemon_thread
+lazy from .workers import run_in_worker
 
 # Seconds.  poll(2) takes 24 days at most, a lock 292 years, and a float can be infinite.
 MAX_TIMEOUT: Final = 1_000_000.0
@@ -157,8 +162,6 @@ class Work[T](Request[T]):
         return self._function()
 
     async def perform_async(self) -> T:
-        from .workers import run_in_worker
-
         return await run_in_worker(self._function, self._deadline, self._what)
 
 
@@ -172,10 +175,6 @@ class Abandonable[T](Work[T]):
     __slots__ = ()
 
     def perform(self) -> T:
-        from queue import Empty, SimpleQueue
-
-        from .threads import start_daemon_thread
-
         outcome: SimpleQueue[tuple[T | None, BaseException | None]] = SimpleQueue()
 
         def task() -> None:
@@ -206,6 +205,4 @@ class Pause(Request[None]):
         time.sleep(self._seconds)
 
     async def perform_async(self) -> None:
-        import asyncio
-
         await asyncio.sleep(self._seconds)

@@ -4,12 +4,15 @@ import functools
 from collections.abc import Callable, Coroutine
 from types import FunctionType
 from typing import Any, Concatenate, overload
+lazy from annotationlib import Format, get_annotations
+lazy from inspect import markcoroutinefunction
 
 from factorywager.errors import understood
 
 from . import blocking
 from .blocking import scrub_error
 from .request import Flow
+lazy from . import asynchronous
 
 
 # The mix-ins for a facade whose verbs block, and for one whose verbs return awaitables. They have no docstrings,
@@ -25,8 +28,6 @@ class Blocking:
 class Asynchronous:
     @staticmethod
     def _drive[T](flow: Flow[T]) -> Coroutine[Any, Any, T]:
-        from . import asynchronous
-
         return asynchronous.run(flow)
 
     def __init_subclass__(cls) -> None:
@@ -85,8 +86,6 @@ def _copy_for_facade(
 
 def _annotate_for_facade(method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous]) -> dict[str, str]:
     """Return a verb's annotations with the facade's return type. They are text, since many types are never imported."""
-    from annotationlib import Format, get_annotations
-
     annotations = get_annotations(method, format=Format.STRING)
     returns = annotations.get("return", "")
     if returns.startswith("Flow[") and returns.endswith("]"):
@@ -123,8 +122,6 @@ def _mark_coroutine_function[F: Callable[..., Any]](function: F) -> F:
     Otherwise frameworks run it on a thread and drop its result, and `unittest.mock` replaces it with a mock whose
     results cannot be awaited.
     """
-    from inspect import markcoroutinefunction
-
     return markcoroutinefunction(function)
 
 

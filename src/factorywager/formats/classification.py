@@ -22,10 +22,13 @@ from factorywager.detection.placeholders import is_placeholder
 from factorywager.detection.tokens import TokenKind, identify_token
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.reference import is_reference
+lazy from factorywager.detection.heuristics import UUID, Appearance, classify_value, entropy
+lazy from factorywager.detection.known_positions import COMMAND_POSITIONS
+lazy from factorywager.detection.position import find_mark_ends
+
+lazy from .structured.json_fields import list_fields
 
 if TYPE_CHECKING:
-    from factorywager.detection.heuristics import Appearance
-
     from .found import FoundValue
 
 # Variables that a bundler copies into web pages, so that they are public whatever their names are.
@@ -298,8 +301,6 @@ def rate_randomness(value: str) -> Appearance:
 
     A host does not count, because cloud providers generate those.
     """
-    from factorywager.detection.heuristics import Appearance, classify_value
-
     text = re.sub(_HOST, lambda host: f" {host[1] or ''} ", value[:20_000])
     parts = [part for part in re.split(r"[\s,;:'\"]+|[/?&=]" if "://" in value else r"[\s,;:'\"]+", text) if part]
     return max(
@@ -355,16 +356,12 @@ def _is_too_random_for_setting(key: str, text: str) -> bool:
     """Whether a value contradicts its harmless name: ``PRIMARY_KEY`` may name a column, but not a long random one."""
     if not _ONE_PIECE.fullmatch(text) or name_implies_random_value(key):
         return False
-    from factorywager.detection.heuristics import Appearance, classify_value
-
     return _is_random(text) or (text.isalnum() and classify_value(text) is Appearance.RANDOM)
 
 
 def _find_in_json(key: str, text: str) -> str | None:
     if not text.startswith(("[", "{")):
         return None
-    from .structured.json_fields import list_fields
-
     for name, value in islice(list_fields(key, text), _MAX_FIELDS):
         suspicion = find_suspicion(name, value)
         # Names such as "auth" and "cookie" also hold settings: `{"auth": "none"}`.
@@ -386,9 +383,6 @@ def _values_in_commands(text: str) -> Iterator[tuple[int, str]]:
     """Each text in the place of a password among the options of known commands, and its position."""
     if not any(character.isspace() for character in text):
         return
-    from factorywager.detection.known_positions import COMMAND_POSITIONS
-    from factorywager.detection.position import find_mark_ends
-
     data = text.encode("latin-1", "replace")
     for command in COMMAND_POSITIONS:
         for end in find_mark_ends(command.marks, data):
@@ -435,8 +429,6 @@ def _is_webhook(text: str) -> bool:
     url = _HOOK_URL.match(text)
     if url is None:
         return False
-    from factorywager.detection.heuristics import Appearance, classify_value
-
     parts = (part for part in (url[1] or url[2]).split("/") if _PATH_KEY.fullmatch(part))
     return any(
         (classify_value(part) is Appearance.RANDOM or _is_random(part)) and not _COMMIT.fullmatch(part)
@@ -475,8 +467,6 @@ def _is_random(text: str) -> bool:
     digits = sum(character.isdigit() for character in text)
     if digits < 2:
         return False
-    from factorywager.detection.heuristics import UUID, entropy
-
     if UUID.fullmatch(text) or _IDENTIFIER.fullmatch(text):
         return False
     bits = entropy(text)

@@ -17,6 +17,8 @@ from .document import Document
 from .nested import get_dict, get_str
 from .password_managers import authenticator, keepass
 from .structured.json_text import parse_json
+lazy from .dotenv import iter_assignments
+lazy from .structured.yaml import read_leaves
 
 if TYPE_CHECKING:
     from .found import Format
@@ -210,8 +212,6 @@ def _guess_dotenv_alternatives(raw: bytes, file: str, lines: list[str]) -> Itera
 
 def _is_dotenv(document: Document) -> bool:
     """Whether every line assigns a value, and none asks a shell for it."""
-    from .dotenv import iter_assignments
-
     try:
         assignments = list(iter_assignments(document))
     except CorruptError:
@@ -260,8 +260,6 @@ def _detect_json_format(document: Document) -> str | None:
 
 
 def _detect_yaml_format(document: Document) -> str | None:
-    from .structured.yaml import read_leaves
-
     try:
         paths = {leaf.path: leaf.value for leaf in read_leaves(document)}
     except CorruptError:

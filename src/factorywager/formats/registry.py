@@ -7,11 +7,13 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final, cast
 
 from factorywager.errors import ArgumentValueError, CorruptError
+lazy from factorywager.model.suggestions import suggest_name
 
 from . import sops
 from .found import path_ends_with
 from .names import make_display_keys, redact_keys
 from .table import format_row, read_row
+lazy from . import csv
 
 if TYPE_CHECKING:  # the unused imports are for bundlers, as in `stores.provider`
     from . import dotenv, fish, ini, shell  # noqa: F401
@@ -169,14 +171,10 @@ class SelectedColumnsFormat:
 
     def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See `csv.read`."""
-        from . import csv
-
         return csv.read(raw, file, environment, self._names)
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
         """See `csv.read_values`."""
-        from . import csv
-
         return csv.read_values(raw, file, environment, self._names)
 
 
@@ -241,8 +239,6 @@ def by_name(name: str) -> Format:
         return KeyRedactingFormat(SelectedColumnsFormat(read_row(name.removeprefix(_CSV_PREFIX))))
     file_format = _FORMATS.get(name)
     if file_format is None:
-        from factorywager.model.suggestions import suggest_name
-
         suggestion = suggest_name(name, NAMES)
         hint = f"{f'did you mean {suggestion}? Use' if suggestion else 'use'} one of: {', '.join(NAMES)}"
         raise ArgumentValueError(f"unknown format {name!r}", hint=hint)

@@ -7,6 +7,7 @@ data key beside them.  After a change to any value it can no longer decrypt the 
 import re
 from collections.abc import Sequence
 from typing import Any, Final
+lazy import json
 
 from factorywager.errors import CorruptError
 
@@ -100,8 +101,6 @@ def _is_misread(value: str, sops_value: str) -> bool:
 
 
 def _parse_json(raw: bytes) -> dict[str, Any] | None:
-    import json
-
     try:
         root = json.loads(raw)
     except ValueError, RecursionError:

@@ -9,6 +9,7 @@ from contextlib import suppress
 from io import StringIO
 from itertools import chain, islice, repeat
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
+lazy import csv
 
 from factorywager.errors import CorruptError
 
@@ -55,8 +56,6 @@ class Layout(NamedTuple):
         Raises:
             CorruptError: `csv` cannot read them.
         """
-        import csv
-
         text = document.text[self.begin :]
         reader = csv.reader(StringIO(text, newline=""), strict=True, **self._dialect())
         places = self._places(document.text)
@@ -141,8 +140,6 @@ def format_row(fields: Sequence[str]) -> str:
 
 def read_row(line: str) -> list[str]:
     """The fields of a line of CSV."""
-    import csv
-
     return next(csv.reader([line]), [])
 
 
@@ -169,8 +166,6 @@ def preview_table(text: str, *, tabs: bool = False) -> list[TablePreview]:
 
 
 def _first_rows(text: str, layout: Layout) -> list[list[str]]:
-    import csv
-
     rows: list[list[str]] = []
     reader = csv.reader(StringIO(text[layout.begin :], newline=""), delimiter=layout.delimiter, skipinitialspace=True)
     with suppress(csv.Error):  # the whole table is read again later, and rejected there

@@ -9,6 +9,7 @@ from contextlib import suppress
 from functools import cache
 from typing import Final
 from urllib.parse import quote
+lazy from html.entities import html5
 
 _NAMED: Final = {"\b": "b", "\t": "t", "\n": "n", "\f": "f", "\r": "r"}  # RFC 8259, 7
 _SHORT_IN_JSON: Final = {"\b": "\\b", "\t": "\\t", "\n": "\\n", "\f": "\\f", "\r": "\\r", '"': '\\"', "\\": "\\\\"}
@@ -153,7 +154,5 @@ def _escape_for_script(character: str) -> str:
 @cache
 def _names() -> dict[str, str]:
     """The shortest entity of HTML for each character."""
-    from html.entities import html5
-
     longest_first = sorted(html5, key=lambda name: (-len(name), name))
     return {html5[name]: f"&{name}" for name in longest_first if name.endswith(";")}

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterator
 from typing import Final
+lazy from html.entities import html5
 
 Data = bytes | bytearray | memoryview
 
@@ -228,8 +229,6 @@ def _decode_utf16_hex(digits: bytes) -> bytes:
 
 def _decode_entity(match: re.Match[bytes]) -> bytes:
     if match[3] is not None:
-        from html.entities import html5
-
         return html5.get(f"{match[3].decode()};", "").encode()
     number = int(match[1]) if match[1] else int(match[2], 16)
     return chr(number).encode() if number < 0x110000 and not 0xD800 <= number < 0xE000 else b""

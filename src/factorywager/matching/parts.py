@@ -11,8 +11,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.detection.names import classify_name, is_short_number_or_path
+lazy from factorywager.detection.heuristics import Appearance, classify_value
+lazy from factorywager.detection.indirect_values import describe_indirect_value
+lazy from factorywager.detection.tokens import identify_token
+lazy from factorywager.formats.names import make_display_key
 
 from .tls_names import is_tls_option
+lazy from .connections import looks_like_key
+lazy from .members import parse_members
 
 if TYPE_CHECKING:
     from factorywager.formats.found import FoundValue
@@ -100,8 +106,6 @@ def is_within_size_limits(text: str) -> bool:
 
 def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart], bool]:
     """The secrets within a text, and whether it almost certainly has parts."""
-    from .members import parse_members
-
     members = parse_members(text) if is_within_size_limits(text) else None
     if members is None:
         return [], False
@@ -130,8 +134,6 @@ def _find_in_member(
     is_fully_parsed = bool(inner) and is_certain
     if not (is_secret or is_fully_parsed or public):
         return
-    from factorywager.formats.names import make_display_key
-
     name = make_display_key(member.key)
     for part in inner:
         full_name = ".".join(filter(None, (name, part.name)))
@@ -169,16 +171,9 @@ def _is_secret(member: FoundValue) -> bool:
     ):
         return member.secret
     if name_verdict:
-        from factorywager.detection.indirect_values import describe_indirect_value
-
         return not is_short_number_or_path(text) and describe_indirect_value(text) is None
     if len(text) < _MIN_UNNAMED_LENGTH:
         return False
-    from factorywager.detection.heuristics import Appearance, classify_value
-    from factorywager.detection.tokens import identify_token
-
-    from .connections import looks_like_key
-
     return identify_token(text) is not None or (
         name_verdict is None and (looks_like_key(text) or classify_value(text) >= Appearance.PASSWORD)
     )

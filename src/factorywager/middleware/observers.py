@@ -10,6 +10,7 @@ from factorywager.flow import Flow
 from factorywager.model import Secret
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.operation import ANONYMOUS_CALLER, Caller, Operation, Verb
+lazy from factorywager.model.utf8 import is_text
 
 from .stack import CallNext, OperationContext, warn_observer_failure
 
@@ -145,8 +146,6 @@ def _adjust_for_text(
     operation: Operation, result: Any, outcome: str, names: tuple[str, ...]
 ) -> tuple[str, tuple[str, ...]]:
     """Outcome and names for a caller who gets no value that is not text."""
-    from factorywager.model.utf8 import is_text
-
     if isinstance(result, Secret):
         return (outcome if is_text(result) else CorruptError.code), names
     if _has_read_service(operation, result):

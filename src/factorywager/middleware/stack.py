@@ -30,6 +30,8 @@ from factorywager.model.secret import Secret, find_protected, is_protected
 from factorywager.stores.choice import StoreChoice
 from factorywager.stores.store import Store, Terms
 
+lazy from .protection.encryption import decrypt_several, decrypt_value
+
 if TYPE_CHECKING:
     from factorywager.formats.age.keys import PrivateKey
 
@@ -240,15 +242,11 @@ class ProtectionMiddleware:
             return response
         if isinstance(response, Secret):
             if is_protected(response) and not is_reserved(service):
-                from .protection.encryption import decrypt_value
-
                 ref = Ref(service, operation.names[0])
                 return (
                     yield from decrypt_value(unlocker, (yield from context.get_store()), context.terms, ref, response)
                 )
         elif hasattr(response, "unreadable") and (names := find_protected(response)) and not is_reserved(service):
-            from .protection.encryption import decrypt_several
-
             yield from decrypt_several(
                 unlocker, (yield from context.get_store()), context.terms, service, response, names
             )

@@ -26,11 +26,12 @@ from .selection import ChosenValue
 from .transaction import MigrationContext, MigrationProgress
 from .undo import dry_run_undo, undo
 from .undo_entries import DryRunState, UndoneItem
+lazy from .leaving.cleanup import Cleanup, clean_up, plan_cleanup
+lazy from .leaving.originals import read_imported_files
 
 if TYPE_CHECKING:
     from factorywager.model import Ref
 
-    from .leaving.cleanup import Cleanup
     from .leaving.originals import ImportedFile
 
 type OnPlan = Callable[[MigrationPlan], None]
@@ -162,8 +163,6 @@ class Migrator:
 
     def read_imported_files(self, journal: Journal[FileRecord]) -> Flow[list[ImportedFile]]:
         """What a journal has recorded about its files."""
-        from .leaving.originals import read_imported_files
-
         assert self._records is not None  # it has a journal
         return (yield from read_imported_files(self._records, (yield from self._read_fingerprints()), journal))
 
@@ -176,8 +175,6 @@ class Migrator:
         needs_manifests: bool,
     ) -> Flow[Cleanup]:
         """See `leaving.cleanup.plan_cleanup`; the selector tells where files have moved."""
-        from .leaving.cleanup import Cleanup, plan_cleanup
-
         if not chosen:
             return Cleanup({}, set(), keeps_manifests=True)
         assert self._records is not None  # it has a journal
@@ -305,8 +302,6 @@ class Migrator:
 
     def clean_up(self, selector: MigrationSelector, cleanup: Cleanup, progress: OnProgress) -> Flow[list[UndoneItem]]:
         """Carry out a plan from `plan_cleanup` for the latest of these migrations."""
-        from .leaving.cleanup import clean_up
-
         journals = selector.update_moved_paths((yield from self.acquire_lock()))
         journal = selector.require(journals, NOTHING_TO_UNDO)[-1]
         assert self._writer is not None  # it has a journal

@@ -9,6 +9,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 from zlib import crc32
+lazy import tomllib
+lazy from unicodedata import normalize
 
 from factorywager.errors import ArgumentValueError
 from factorywager.formats.names import may_be_secret
@@ -126,8 +128,6 @@ def _slugify(name: str) -> str:
 
     A name with letters that have no ASCII equivalent gets a checksum, to keep different names apart.
     """
-    from unicodedata import normalize
-
     part = _INVALID_CHARACTERS.sub("-", name.lower()).strip("-_")
     if all(normalize("NFKD", character)[0].isascii() for character in name if character.isalpha()):
         return part
@@ -169,8 +169,6 @@ def _find_repository(top: str) -> str | None:
 
 
 def _read_pyproject_name(text: str) -> str | None:
-    import tomllib
-
     try:
         document = tomllib.loads(text)
     except ValueError, RecursionError:

@@ -17,6 +17,7 @@ from factorywager.project.value_files import ValueFile
 from factorywager.records.fingerprints import Fingerprints
 from factorywager.records.journal import Journal
 from factorywager.records.writer import JournalWriter
+lazy from factorywager.project.sops_decryption import decrypt_file
 
 from . import drafts
 from .attachments import read_edit_values, save_move
@@ -136,8 +137,6 @@ def _reread_file(file: FileRecord, operations: Operations) -> Flow[ValueFile]:
         return ValueFile(file.given, file.path, None, (yield from value_files.read_raw(file.path, deadline)), ())
     source = yield from value_files.read_value_file(file.path, file.format, deadline)
     if source.is_encrypted and file.treatment is FileTreatment.KEEP:
-        from factorywager.project.sops_decryption import decrypt_file
-
         source = (yield from decrypt_file(source, operations.timeout)).source
     return source._replace(given_path=file.given)
 

@@ -39,6 +39,9 @@ from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
 from .transaction import MigrationContext, MigrationPhase
 from .undo_entries import DryRunState, EntryVerdict, UndoneItem, decide_verdicts, mark_undeleted, undo_entries
 from .undo_manifests import undo_manifests
+lazy from .mcp.undoing import revert_import
+lazy from .merging import merge_original_lines
+lazy from .merging_edits import list_lost_settings, revert_edit
 
 _OVERWRITE_HINT: Final = "save a copy of your changes, then overwrite the file with the original (force=True)"
 
@@ -300,17 +303,12 @@ def _merge_file(
     Raises:
         ConflictError: the lines that they have left are no longer there.
     """
-    from .merging import merge_original_lines
-    from .merging_edits import list_lost_settings, revert_edit
-
     edited = yield from file_records.read_attachment(records, journal, file_records.get_edited_file_key(target.number))
     if edited is not None:
         original = yield from file_records.read_attachment(
             records, journal, file_records.get_original_file_key(target.number)
         )
         if target.file.is_mcp_config:
-            from .mcp.undoing import revert_import
-
             return revert_import(target.file, original or before, edited, target.now or b"")
         reverted = revert_edit(original or before, edited, target.now or b"")
         lost.setdefault(target.path, list(list_lost_settings(edited, reverted)))

@@ -10,6 +10,7 @@ from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN, DotenvLoader
 from factorywager.project.inventory import take_inventory
 from factorywager.system.repositories import find_worktree_root
+lazy from factorywager.project.survey.readers import RepositorySurvey
 
 from .checkout import Checkout, open_resolver
 from .config_write_back import read_config_files
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.model import Ref
     from factorywager.operations import Operations
-    from factorywager.project.survey.readers import RepositorySurvey
 
 
 class LoaderFinder:
@@ -34,8 +34,6 @@ class LoaderFinder:
     def find_loaders(self, file: FileWithPlaceholders) -> list[DotenvLoader]:
         names = file.loaders
         if names is None:
-            from factorywager.project.survey.readers import RepositorySurvey
-
             folder = os.path.dirname(file.path)
             top = find_worktree_root(folder) or folder
             if top not in self._surveys:

@@ -20,6 +20,7 @@ import weakref
 from collections.abc import Callable
 from functools import partial
 from typing import Final
+lazy from hmac import compare_digest
 
 from .locked import LockedBuffer
 
@@ -69,8 +70,6 @@ class Arena:
 
     def equals(self, region: slice, value: memoryview) -> bool:
         """Whether the value at that place is this one, compared in constant time."""
-        from hmac import compare_digest
-
         return compare_digest(self._view[region], value)
 
     def wipe(self, region: slice) -> None:

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Final, Literal
+lazy from urllib.parse import quote, unquote
 
 from factorywager.errors import CorruptError
 
@@ -79,8 +80,6 @@ def format_credential_name(tool: str, place: str, user: str = "") -> str:
     if not mark:
         scheme, rest = "", place
     if user and not _URL_SAFE_CHARACTERS.issuperset(user):
-        from urllib.parse import quote
-
         user = quote(user, safe="")
     return f"{tool}:{scheme}{mark}{user}{'@' if user else ''}{rest}"
 
@@ -95,8 +94,6 @@ def parse_credential_name(tool: str, name: str) -> tuple[str, str] | None:
     host, slash, path = rest.partition("/")
     user, _, host = host.rpartition("@")
     if "%" in user:
-        from urllib.parse import unquote
-
         user = unquote(user)
     return f"{scheme}{mark}{host}{slash}{path}", user
 

@@ -1,6 +1,10 @@
 """Extract a field from a value that is a JSON or INI document."""
 
 from typing import Any
+lazy import json
+lazy from configparser import Error, RawConfigParser
+
+lazy from .plurals import format_count
 
 _MISSING = object()
 
@@ -11,8 +15,6 @@ class InvalidValueError(ValueError):
 
 def make_count_error(template: str, count: int, noun: str) -> InvalidValueError:
     """Return the error whose message has ``1 byte`` or ``2 bytes`` in the place of ``{}``."""
-    from .plurals import format_count  # `fw run` does not load it otherwise
-
     return InvalidValueError(template.format(format_count(count, noun)))
 
 
@@ -24,8 +26,6 @@ def extract_field(stored: bytes, pointer: str) -> bytes:
     Raises:
         InvalidValueError: the value is neither JSON nor INI, or has no such field.
     """
-    import json
-
     try:
         # numbers as they are written: 1.10 would become 1.1, and a long account number a power of ten
         node: Any = json.loads(stored, parse_int=_Number, parse_float=_Number, parse_constant=_Number)
@@ -48,8 +48,6 @@ def extract_field(stored: bytes, pointer: str) -> bytes:
 
 
 def _parse_ini(stored: bytes) -> Any:
-    from configparser import Error, RawConfigParser
-
     parser = RawConfigParser(strict=False)
     parser.optionxform = str  # type: ignore[assignment,method-assign]
     try:
@@ -80,7 +78,5 @@ def _convert_numbers(node: Any) -> Any:
     if isinstance(node, list):
         return [_convert_numbers(value) for value in node]
     if isinstance(node, _Number):
-        import json
-
         return json.loads(node)
     return node

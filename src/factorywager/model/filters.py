@@ -2,6 +2,10 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
+lazy import json
+lazy import shlex
+lazy from base64 import b64encode
+lazy from urllib.parse import quote
 
 from factorywager.errors import TooLongError
 
@@ -9,26 +13,18 @@ _MAX_LENGTH: Final = 1 << 24  # characters; a variable has at most 128 KiB (exec
 
 
 def _percent(value: str) -> str:
-    from urllib.parse import quote
-
     return quote(value, safe="")
 
 
 def _base64(value: str) -> str:
-    from base64 import b64encode
-
     return b64encode(value.encode()).decode()
 
 
 def _json(value: str) -> str:
-    import json
-
     return json.dumps(value)
 
 
 def _shell(value: str) -> str:
-    import shlex
-
     return shlex.quote(value)
 
 

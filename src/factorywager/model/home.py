@@ -11,6 +11,7 @@ from typing import Final
 from factorywager.errors import UnavailableError
 
 from .settings import Settings
+lazy from .windows_home import choose_folder_in_profile, ensure_unredirected_folder
 
 
 def user_home() -> str | None:
@@ -134,8 +135,6 @@ def is_in_closed_home(directory: str) -> bool:
 def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: Mapping[str, str]) -> str | None:
     home = user_home()
     if os.name == "nt":
-        from .windows_home import choose_folder_in_profile, ensure_unredirected_folder
-
         local_app_data = environment.get("LOCALAPPDATA", "")
         if os.path.isabs(local_app_data):
             return ensure_unredirected_folder(local_app_data)

@@ -9,6 +9,7 @@ credential helper or the library's first read. Everywhere else, use `typing.Name
 """
 
 from typing import TYPE_CHECKING
+lazy from inspect import Parameter, Signature
 
 if TYPE_CHECKING:
     from typing import NamedTuple as NamedTuple  # noqa: PLC0414 - exported
@@ -40,8 +41,6 @@ else:
         def __get__(self, instance, owner):
             if owner.__new__ is not _TupleBase.__new__:
                 raise AttributeError("a constructor of its own has its own signature")
-            from inspect import Parameter, Signature
-
             defaults = dict.fromkeys(owner._fields, Parameter.empty) | owner._field_defaults
             return Signature(
                 [Parameter(name, Parameter.POSITIONAL_OR_KEYWORD, default=value) for name, value in defaults.items()]

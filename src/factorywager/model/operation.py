@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, final
 from factorywager.errors import DeadlineError
 
 from .named_tuple import NamedTuple
+lazy from .ref import Ref, format_list_hint
 
 if TYPE_CHECKING:
     from factorywager.errors import StoreError
@@ -147,8 +148,6 @@ class Operation(NamedTuple):
             return
         error.service, error.name = self.service, self.name
         if isinstance(error, DeadlineError) and self.verb.writes and not error.unsent and not self.caller.rehearsing:
-            from .ref import Ref, format_list_hint
-
             past_tense = next(
                 (past_tense for verb, past_tense in _PAST_TENSE.items() if verb in self.verb.name), "changed"
             )

@@ -10,6 +10,7 @@ import sys
 from contextlib import suppress
 from functools import lru_cache
 from typing import Final
+lazy from unicodedata import normalize
 
 from .settings import is_wsl
 
@@ -108,8 +109,6 @@ def _find_listed_name(folder: str, name: str) -> str:
         return name
     if name in names:
         return name
-    from unicodedata import normalize  # macOS also ignores how an accent is encoded
-
     folded = normalize("NFC", name).lower()
     return next((listed for listed in names if normalize("NFC", listed).lower() == folded), name)
 

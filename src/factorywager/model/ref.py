@@ -9,6 +9,7 @@ from typing import Final
 from factorywager.errors import ArgumentError, ArgumentTypeError, ArgumentValueError
 
 from .named_tuple import NamedTuple
+lazy from .shell import quote_argument
 
 VAULT_KEYS_SERVICE: Final = "com.factorywager.vault"  # the keys that open sealed vaults
 SCAN_SERVICE: Final = "com.factorywager.scan"  # the keys of scan's fingerprints and of proofs
@@ -140,8 +141,6 @@ def is_encodable(text: str) -> bool:
 
 def format_ref_arguments(ref: Ref) -> str:
     """Format a secret as shell-quoted arguments for a hint, with ``--`` before a name that starts with ``-``."""
-    from .shell import quote_argument
-
     return (
         f"--service {quote_argument(ref.service)} {'-- ' if ref.name.startswith('-') else ''}{quote_argument(ref.name)}"
     )
@@ -161,8 +160,6 @@ def describe_own_store(store: str) -> str:
 
 def format_list_hint(store: str, missing: Ref) -> str:
     """A hint for an entry that a store does not have."""
-    from .shell import quote_argument
-
     flags = f"--store {quote_argument(store)} --service {quote_argument(missing.service)}"
     return f"run `fw list {flags}` to see the stored secrets"
 

@@ -10,11 +10,13 @@ machine. ``field`` is a JSON pointer (RFC 6901) into the value. ``#`` is reserve
 """
 
 from typing import TYPE_CHECKING, Final
+lazy from urllib.parse import quote, unquote
 
 from factorywager.errors import CorruptError
 
 from .named_tuple import NamedTuple
 from .ref import Ref
+lazy from .shell import quote_argument
 
 if TYPE_CHECKING:
     from .secret import Secret
@@ -52,8 +54,6 @@ def format_reference(
     ref: Ref, provider: str | None = None, field: str | None = None, version: int | None = None
 ) -> str:
     """Format a reference. Without a provider, it refers to the store in use."""
-    from urllib.parse import quote
-
     text = f"{SCHEME}{provider}@" if provider else SCHEME
     text += f"{quote(ref.service, safe='')}/{quote(ref.name, safe='')}"
     parameters = [] if version is None else [f"version={version}"]
@@ -116,8 +116,6 @@ def _percent_decode(text: str) -> str:
     """
     if "%" not in text:
         return text
-    from urllib.parse import unquote
-
     return unquote(text, errors="strict")
 
 
@@ -165,8 +163,6 @@ def _make_reserved_error(character: str) -> CorruptError:
 
 def format_entry_arguments(service: str, name: str) -> str:
     """An entry, as commands take it."""
-    from .shell import quote_argument
-
     if name.startswith("-"):  # it would be read as an option, and after `--` no option can follow
         return quote_argument(str(Reference(Ref(service, name))))
     return f"{quote_argument(name)} --service {quote_argument(service)}"

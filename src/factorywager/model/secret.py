@@ -4,14 +4,14 @@ import functools
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy import datetime
+lazy from _operator import _compare_digest as compare_digest
+lazy from hashlib import blake2b
 
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError
 
 from .locked import LockedBuffer
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 REDACTED = "**********"
 PROTECTED_PREFIX = b"fw-protected:"  # of the stored form of a protected value
@@ -43,7 +43,7 @@ class Secret:
 
     __slots__ = ("_buffer", "expires")
 
-    expires: datetime | None
+    expires: datetime.datetime | None
 
     def __init__(self, value: str | bytes | bytearray | memoryview) -> None:
         if isinstance(value, str):
@@ -61,7 +61,7 @@ class Secret:
         self.expires = None
 
     @classmethod
-    def adopt(cls, buffer: LockedBuffer, expires: datetime | None = None) -> Secret:
+    def adopt(cls, buffer: LockedBuffer, expires: datetime.datetime | None = None) -> Secret:
         """Take ownership of a locked buffer that holds a decrypted value, without copying it."""
         secret = cls.__new__(cls)
         secret._buffer = buffer
@@ -115,14 +115,10 @@ class Secret:
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Secret):
             return NotImplemented
-        from _operator import _compare_digest as compare_digest  # `hmac`'s, without importing that
-
         return compare_digest(self._buffer.view, other._buffer.view)
 
     def __hash__(self) -> int:
         """Equal secrets have equal hashes, for as long as this process runs: the hash is keyed at random."""
-        from hashlib import blake2b
-
         return int.from_bytes(blake2b(self._buffer.view, digest_size=8, key=_hash_key()).digest(), "big")
 
     def __len__(self) -> int:

@@ -8,14 +8,13 @@ import os
 import re
 import sys
 from collections.abc import Iterable, Mapping, Sequence
+lazy from shlex import quote
 
 
 def quote_argument(argument: str) -> str:
     """One argument, quoted if the shell would change it."""
     if _detect_shell() != "sh":
         return _quote_for_windows(argument)
-    from shlex import quote
-
     return re.sub(r"\\(?=[\\'])", r"'\\\\'", quote(argument))  # fish has these two escapes within single quotes
 
 

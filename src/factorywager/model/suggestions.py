@@ -1,6 +1,8 @@
 """Match names loosely: for searches, and for "did you mean …?"."""
 
 from collections.abc import Iterable
+lazy from difflib import get_close_matches
+lazy from unicodedata import combining, normalize
 
 _STROKED_LETTERS = str.maketrans("đħłøı", "dhloi")
 
@@ -9,8 +11,6 @@ def fold_text(text: str) -> str:
     """The text as a search compares it: without case and accents."""
     if text.isascii():
         return text.lower()
-    from unicodedata import combining, normalize
-
     return "".join(char for char in normalize("NFKD", text).casefold() if not combining(char)).translate(
         _STROKED_LETTERS
     )
@@ -24,8 +24,6 @@ def suggest_name(word: str, candidates: Iterable[str], *, cutoff: float = 0.6) -
     Args:
         cutoff: the lowest similarity that counts as close, from 0 to 1, as in `difflib.get_close_matches`.
     """
-    from difflib import get_close_matches  # only errors need it
-
     by_folded: dict[str, str] = {}
     for candidate in candidates:
         by_folded.setdefault(candidate.casefold(), candidate)

@@ -10,6 +10,7 @@ import os
 import sys
 from contextlib import suppress
 from typing import IO, Final
+lazy import subprocess
 
 from factorywager.errors import BestPracticeWarning, warn
 
@@ -94,8 +95,6 @@ def _describe_copy(copy: str, used: str, folder: str) -> str:
 
 def _run_outside_package(command: str, directory: str) -> None:
     """Run a command of cmd.exe.  Its paths are relative, because cmd.exe would expand a ``%`` in the user's name."""
-    import subprocess
-
     with suppress(OSError, subprocess.TimeoutExpired):  # the caller looks at the folders
         subprocess.run(  # noqa: S603
             f"cmd.exe /d /c {command}",

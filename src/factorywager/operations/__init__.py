@@ -21,6 +21,11 @@ from factorywager.model.operation import ANONYMOUS_CALLER, Caller
 from factorywager.model.settings import is_behind_broker
 from factorywager.stores.choice import StoreChoice
 from factorywager.stores.store import Store, Terms
+lazy from factorywager.middleware.caching import CacheMiddleware
+lazy from factorywager.middleware.observers import ObserverMiddleware
+lazy from factorywager.middleware.offline import OfflineMiddleware
+lazy from factorywager.middleware.protection.key_prompt import ask_for_key
+lazy from factorywager.stores.registry import open_user_store
 
 if TYPE_CHECKING:
     from typing import Self
@@ -29,7 +34,6 @@ if TYPE_CHECKING:
     from factorywager.formats.age.keys import PrivateKey
     from factorywager.middleware.cache import Cache
     from factorywager.middleware.observers import Observer
-    from factorywager.middleware.offline import OfflineMiddleware
     from factorywager.middleware.protection.keys import KeyRecord
     from factorywager.model import Ref
 
@@ -47,15 +51,11 @@ def make_unlocker(*, may_ask: bool) -> Unlocker:
 
 
 def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
-    from factorywager.middleware.protection.key_prompt import ask_for_key
-
     return ask_for_key(record, refs)
 
 
 def make_offline_middleware(seconds: float, *, is_enabled: bool = True) -> OfflineMiddleware:
     """Return an `OfflineMiddleware` that keeps its keys in the user's own store."""
-    from factorywager.middleware.offline import OfflineMiddleware
-    from factorywager.stores.registry import open_user_store
 
     def open_keys(terms: Terms) -> Operations:
         return Operations(open_user_store(), timeout=terms.deadline.seconds, interactive=terms.interactive)
@@ -105,12 +105,8 @@ class Operations(BaseOperations):
             ProtectionMiddleware(),
         ]
         if observers != ():  # a list that is empty now may have some later
-            from factorywager.middleware.observers import ObserverMiddleware
-
             stack.insert(0, ObserverMiddleware(observers))
         if cache is not None:
-            from factorywager.middleware.caching import CacheMiddleware
-
             stack.append(CacheMiddleware(cache))
         if offline is not None:
             stack.append(offline)

@@ -7,6 +7,10 @@ from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import is_reserved
 from factorywager.model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, parse
+lazy from factorywager.model.embedded_references import find_references, replace_references
+lazy from factorywager.model.fields import InvalidValueError, extract_field
+lazy from factorywager.stores.abilities import no_version
+lazy from factorywager.stores.registry import open_store_by_name
 
 from . import Operations
 
@@ -22,8 +26,6 @@ def read(operations: Operations, reference: Reference) -> Flow[Secret]:
         CorruptError: the value is not JSON, or has no such field.
     """
     if reference.provider is not None:
-        from factorywager.stores.registry import open_store_by_name
-
         other = operations.on(open_store_by_name(reference.provider))
         try:
             return (yield from _read(other, reference))
@@ -39,8 +41,6 @@ def _read(operations: Operations, reference: Reference) -> Flow[Secret]:
     else:
         previous = yield from operations.get_version(ref, version)
         if previous is None:
-            from factorywager.stores.abilities import no_version
-
             is_stored = yield from operations.exists(ref)
             raise no_version(operations.name, ref, version) if is_stored else operations.missing(ref)
         value = previous
@@ -53,8 +53,6 @@ def select_field(operations: Operations, ref: Ref, value: Secret, field: str) ->
     Raises:
         CorruptError: the value is not JSON, or has no such part.
     """
-    from factorywager.model.fields import InvalidValueError, extract_field
-
     try:
         with value.bytes as view:
             return Secret(extract_field(bytes(view), field))
@@ -117,8 +115,6 @@ def resolve_references[K](operations: Operations, texts: Mapping[K, str]) -> Flo
     resolved = dict(texts)
     for key, text in texts.items():
         if SCHEME in text:
-            from factorywager.model.embedded_references import find_references, replace_references
-
             values = {}
             for reference in find_references(text):
                 reject_reserved_service(operations, reference.ref.service)

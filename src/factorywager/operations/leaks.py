@@ -37,6 +37,7 @@ from factorywager.records.vaults import (
 )
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.wire import Mode
+lazy from factorywager.middleware.protection.envelope import Envelope
 
 if TYPE_CHECKING:
     from factorywager.middleware import BaseOperations
@@ -544,8 +545,6 @@ def _is_current(
 
 
 def _find_key_id(stored: Secret) -> str | None:
-    from factorywager.middleware.protection.envelope import Envelope
-
     try:
         return Envelope.parse(stored).key_id
     except CorruptError:

@@ -18,6 +18,7 @@ from factorywager.model.operation import Verb
 from factorywager.model.ref import HELPERS_SERVICE
 
 from . import Operations
+lazy from .follow import follow
 
 if TYPE_CHECKING:
     from factorywager.model import Info
@@ -164,8 +165,6 @@ def _resolve_reference(operations: Operations, value: Secret) -> Flow[Secret]:
     with value.bytes as view:
         if view[: len(_SCHEME)] != _SCHEME:
             return value
-    from .follow import follow
-
     return (yield from follow(operations, value))
 
 

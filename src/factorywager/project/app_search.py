@@ -7,14 +7,19 @@ import os
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Any, Final
+lazy import json
 
 from factorywager.errors import FactoryWagerError
 from factorywager.model.digests import blake2b
 from factorywager.model.home import cache_directory
 from factorywager.system.files.reading import decode_json, read_trusted_file
 from factorywager.system.repositories import locate_index
+lazy from factorywager.system.files.private import make_private_directory
+lazy from factorywager.system.files.writing import write_atomically
+lazy from factorywager.system.git import run_git
 
 from .location import MANIFEST_NAME, PYPROJECT, has_manifest
+lazy from .survey.files import Survey
 
 _MAX_CACHE_BYTES: Final = 1 << 22  # bytes; tens of thousands of paths
 _PATTERNS: Final = ("--", f":(glob)**/{MANIFEST_NAME}", f":(glob)**/{PYPROJECT}")
@@ -67,8 +72,6 @@ def _search(root: str, missing: Collection[str], *, expected: set[str], is_thoro
         return set(tags)
     if tracked is not None:
         return set(_ask_git(root, "--others", "--exclude-standard") or tracked)
-    from .survey.files import Survey
-
     return set(Survey(root).folders)
 
 
@@ -76,8 +79,6 @@ def _ask_git(root: str, *options: str) -> dict[str, str] | None:
     """Return the folders of possible manifests, each with git's tag; ``None`` if git does not know them."""
     if _stat_index(root) is None:
         return None
-    from factorywager.system.git import run_git
-
     output = run_git(root, "ls-files", "-z", "-t", "--cached", *options, *_PATTERNS)
     if output is None:
         return None
@@ -123,11 +124,6 @@ def _read_cache(root: str) -> dict[str, Any]:
 
 
 def _write_cache(root: str, document: dict[str, Any]) -> None:
-    import json
-
-    from factorywager.system.files.private import make_private_directory
-    from factorywager.system.files.writing import write_atomically
-
     if (path := _locate_cache(root)) is not None:
         with suppress(FactoryWagerError):
             make_private_directory(os.path.dirname(path))

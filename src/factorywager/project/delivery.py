@@ -6,6 +6,7 @@ from factorywager.errors import AccessDeniedError, ArgumentValueError
 
 from .manifest.compiled import Manifest
 from .outcome import ValueOutcome
+lazy from .manifest.problem import suggest_similar
 
 
 def list_deliverable(
@@ -111,8 +112,6 @@ def check_declared(manifest: Manifest, names: Iterable[str]) -> None:
 
 def _suggest_choices(name: str, known: Iterable[str]) -> str:
     choices = list(known)
-    from .manifest.problem import suggest_similar
-
     suggestion = suggest_similar(name, choices)
     return suggestion or (f"choose from: {', '.join(choices)}" if choices else "the manifest does not declare any")
 

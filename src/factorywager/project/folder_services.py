@@ -13,17 +13,21 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
+lazy from zlib import crc32
 
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, NotFoundError
 from factorywager.model.home import state_directory
 from factorywager.model.paths import get_unresolved_directory
 from factorywager.model.ref import validate_name
 from factorywager.model.stored_format import StoredFormat
+lazy from factorywager.model.settings import is_behind_broker
+lazy from factorywager.system.files.reading import read_trusted_file
+lazy from factorywager.system.repositories import list_search_path
 
 from .location import get_current_directory, may_have_project
+lazy from .manifest_file import ManifestChange
 
 if TYPE_CHECKING:
-    from .manifest_file import ManifestChange
     from .project import Project
 
 FORMAT: Final = StoredFormat("the record of a directory's service", 1)
@@ -62,9 +66,6 @@ def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED
     """
     if not (root := _find_records_root(kind)) or not os.path.isdir(root):
         return None
-    from factorywager.system.files.reading import read_trusted_file
-    from factorywager.system.repositories import list_search_path
-
     folders = list_search_path(folder) if above else [folder]
     unresolved = get_unresolved_directory()
     if above and folder != unresolved and folder == get_current_directory():
@@ -79,11 +80,6 @@ def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED
 
 def plan_service_record(folder: str, service: str, kind: str = MIGRATED) -> ManifestChange | None:
     """The change that records a folder's service; ``None`` if it is on record, or the user has no home directory."""
-    from factorywager.model.settings import is_behind_broker
-    from factorywager.system.files.reading import read_trusted_file
-
-    from .manifest_file import ManifestChange
-
     root = _find_records_root(kind)
     is_agent = is_behind_broker()
     if root is None or find_folder_service(folder, above=False, kind=kind, own=not is_agent) == service:
@@ -95,16 +91,12 @@ def plan_service_record(folder: str, service: str, kind: str = MIGRATED) -> Mani
 
 def list_damaged_records() -> list[str]:
     """The paths of records that cannot be read."""
-    from factorywager.system.files.reading import read_trusted_file
-
     root = _find_records_root()
     paths = [os.path.join(folder, _RECORD_FILE) for folder, _, names in os.walk(root or "") if _RECORD_FILE in names]
     return [path for path in sorted(paths) if not _decode_record(read_trusted_file(path, _MAX_BYTES) or b"")]
 
 
 def _encode_record(number: str, service: str) -> bytes:
-    from zlib import crc32
-
     text = f"{number}\n{service}\n".encode()
     return text + b"%08x\n" % crc32(text)
 

@@ -6,6 +6,14 @@ US: https://www.eff.org/deeplinks/2016/07/new-wordlists-random-passphrases
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final
+lazy import secrets
+lazy import string
+lazy import uuid
+lazy from base64 import b64encode, urlsafe_b64encode
+lazy from importlib.resources import files
+
+lazy from cryptography.hazmat.primitives import serialization
+lazy from cryptography.hazmat.primitives.asymmetric import rsa
 
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow
@@ -62,27 +70,19 @@ def generate_random(spec: Mapping[str, Any]) -> bytes:
     A password has a lowercase and an uppercase letter, a digit and a symbol, as far as its characters have them.  It is
     regenerated until it does, so that all such passwords are equally probable.
     """
-    import secrets
-
     length = spec.get("length", _DEFAULT_LENGTH)
     match spec["kind"]:
         case "hex":
             return secrets.token_bytes(length).hex().encode()
         case "base64":
-            from base64 import b64encode
-
             return b64encode(secrets.token_bytes(length))
         case "uuid":
-            import uuid
-
             return str(uuid.uuid4()).encode()
         case "rsa":
             return _generate_rsa_key(spec.get("length", _DEFAULT_RSA_BITS))
         case "words":
             words = _read_wordlist()
             return "-".join(secrets.choice(words) for _ in range(spec.get("length", _DEFAULT_WORD_COUNT))).encode()
-    import string
-
     characters = spec.get("characters") or string.ascii_letters + string.digits
     classes = [
         set(characters) & set(alphabet) for alphabet in (string.ascii_lowercase, string.ascii_uppercase, string.digits)
@@ -96,16 +96,11 @@ def generate_random(spec: Mapping[str, Any]) -> bytes:
 
 
 def _read_wordlist() -> list[str]:
-    from importlib.resources import files
-
     return files(__package__).joinpath("eff_large_wordlist.txt").read_text("ascii").split()
 
 
 def _generate_rsa_key(bits: int) -> bytes:
     """A private key in PEM (PKCS #8)."""
-    from cryptography.hazmat.primitives import serialization
-    from cryptography.hazmat.primitives.asymmetric import rsa
-
     key = rsa.generate_private_key(65_537, bits)
     return key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
@@ -117,6 +112,4 @@ def _encode(value: bytes, encoding: str | None) -> bytes:
         return value
     if encoding == "hex":
         return value.hex().encode()
-    from base64 import b64encode, urlsafe_b64encode
-
     return urlsafe_b64encode(value) if encoding == "base64url" else b64encode(value)

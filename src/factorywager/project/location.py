@@ -8,6 +8,10 @@ from typing import Final
 from factorywager.errors import ArgumentValueError, NotFoundError
 from factorywager.model.paths import get_current_directory as get_current_directory  # noqa: PLC0414
 from factorywager.model.paths import identify_path, match_disk_case
+lazy from factorywager.system.files.reading import decode_file_text, read_regular_file
+lazy from factorywager.system.repositories import find_worktree_root, list_search_path, resolve_git_file
+
+lazy from .dotenv.syntax.lines import index_lines
 
 MANIFEST_NAME: Final = "factorywager.toml"
 LOCAL_MANIFEST_NAME: Final = "factorywager.local.toml"
@@ -49,8 +53,6 @@ def normalize_cwd_case() -> None:
 
 def may_have_project(directory: str) -> bool:
     """Whether a directory, or one above it in its repository, has a possible manifest or an imported dotenv file."""
-    from factorywager.system.repositories import list_search_path
-
     folders = list_search_path(directory)
     return any(
         any(os.path.lexists(os.path.join(folder, name)) for name in (MANIFEST_NAME, LOCAL_MANIFEST_NAME))
@@ -79,8 +81,6 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
     Args:
         parents: the folders whose apps are searched as well.
     """
-    from factorywager.system.repositories import find_worktree_root, resolve_git_file
-
     if not folders or (top := find_worktree_root(folders[0])) is None:
         return None
     paths = _list_dotenv_files(folders, parents)
@@ -119,22 +119,16 @@ def _list_paths(folder: str) -> list[str]:
 
 def is_imported_file(path: str) -> bool:
     """Whether a file has one of the lines that `import` leaves."""
-    from factorywager.system.files.reading import decode_file_text, read_regular_file
-
     try:
         raw = read_regular_file(identify_path(path), _MAX_BYTES)
     except OSError:
         return False
     if b"FW_" not in raw and not (b"fw://" in raw and b"#" in raw):
         return False
-    from .dotenv.syntax.lines import index_lines
-
     return any(line.form != "value" for line in index_lines(decode_file_text(raw)).values())
 
 
 def _may_have_tool_table(path: str) -> bool:
-    from factorywager.system.files.reading import read_regular_file
-
     try:
         text = read_regular_file(path, _MAX_BYTES)
     except FileNotFoundError:

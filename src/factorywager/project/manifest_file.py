@@ -4,6 +4,7 @@ import os
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from typing import Any, Final, Literal
+lazy from hashlib import blake2b
 
 from factorywager.errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
 from factorywager.flow import Deadline, Flow
@@ -22,10 +23,13 @@ from factorywager.system.files.descriptor import FileErrors
 from factorywager.system.files.exchange import FileDraft, read_if_exists
 from factorywager.system.files.private import check_can_make_directory, make_private_directory, remove
 from factorywager.system.files.reading import FileKind
+lazy from factorywager.model import __version__
+lazy from factorywager.system.files.lock import acquire
 
 from .location import MANIFEST_NAME, PYPROJECT
 from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
 from .manifest.writing import add_declarations, set_keys
+lazy from .project import load_project
 
 _KIND: Final = FileKind(
     "a manifest",
@@ -118,8 +122,6 @@ class ManifestChange(NamedTuple):
 
     def _draft(self) -> FileDraft:
         """The draft of this change, with the same name in each process."""
-        from hashlib import blake2b
-
         path = identify_path(self.path)
         name = blake2b(self.after, digest_size=8).hexdigest()
         return FileDraft(path, os.path.join(os.path.dirname(path), f".factorywager-{name}.new"), _KIND)
@@ -218,8 +220,6 @@ def lock_project_files(deadline: Deadline, *, dry_run: bool = False) -> Flow[Abs
 
     Without a home that can be written to there is no lock; `ManifestChange.write` still overwrites no change.
     """
-    from factorywager.system.files.lock import acquire
-
     if not dry_run and (state := state_directory()) is not None:
         with suppress(FactoryWagerError):
             make_private_directory(state)
@@ -279,10 +279,6 @@ def find_nearest_manifest(start: str, root: str) -> ManifestFile:
 
 def reject_other_branch(directory: str) -> None:
     """Raise if the project's manifest is on another branch; see `Project.require_checked_out`."""
-    from factorywager.model import __version__
-
-    from .project import load_project
-
     try:
         project = load_project(directory, (), os.environ, __version__)
     except FactoryWagerError:

@@ -9,6 +9,7 @@ from factorywager.model.named_tuple import NamedTuple
 
 from .manifest.compiled import Declaration
 from .sources.source import ONLY_DEVELOPMENT, ONLY_INHERITED, ONLY_WEAKER, SourceAttempt
+lazy from .sources.team_precedence import find_excluding_profile
 
 
 class ValueStatus(StrEnum):
@@ -73,8 +74,6 @@ class ValueOutcome(NamedTuple):
     @property
     def is_restricted(self) -> bool:
         """Whether it failed because it needs a restricted profile, of which the user is no member."""
-        from .sources.team_precedence import find_excluding_profile
-
         return find_excluding_profile(self.error) is not None
 
     @property

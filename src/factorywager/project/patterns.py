@@ -7,9 +7,12 @@ thread.  Matches that are certain to be quick run here.  All others run in a chi
 import os
 import re
 from typing import Final
+lazy import marshal
 
 from factorywager.errors import DeadlineError, PlatformError
 from factorywager.model.fields import InvalidValueError
+lazy from factorywager.flow import Deadline
+lazy from factorywager.system.processes import Command, RunProcess, python_argv
 
 TIME_LIMIT: Final = 1  # seconds for one match; ordinary ones take microseconds
 
@@ -63,11 +66,6 @@ def _is_quick(pattern: str, size: int) -> bool:
 
 def _match_in_child(pattern: str, text: str) -> bytes:
     """The child's output; empty if it was stopped.  The value travels through a pipe."""
-    import marshal
-
-    from factorywager.flow import Deadline
-    from factorywager.system.processes import Command, RunProcess, python_argv
-
     environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
     command = Command(python_argv("-S", "-c", _CHILD_SCRIPT), environment)
     return RunProcess(command, Deadline(_STARTUP), stdin_data=marshal.dumps((pattern, text))).perform().output.strip()

@@ -10,6 +10,8 @@ from factorywager.model import __version__
 
 from .project import Project, load_project
 from .trust import Trust
+lazy from .manifest.profiles import collect_profiles
+lazy from .manifest_search import ManifestSearch
 
 
 @contextmanager
@@ -33,9 +35,6 @@ def keep_permission(variable: str, profiles: Sequence[str]) -> Iterator[None]:
 
 
 def _find_allowed(trust: Trust, selected: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Project]]:
-    from .manifest.profiles import collect_profiles
-    from .manifest_search import ManifestSearch
-
     choices: list[tuple[str, ...]] = []
     with suppress(FactoryWagerError):
         if trust.has_record(project := _load(selected)):

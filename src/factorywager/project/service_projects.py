@@ -6,8 +6,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError
+lazy from factorywager.model import __version__
 
 from .location import get_current_directory, may_have_project
+lazy from .project import load_project
 
 if TYPE_CHECKING:
     from .project import Project
@@ -43,10 +45,6 @@ class ServiceFinder:
 def _iterate_projects(folder: str | None, selected: Sequence[str]) -> Iterator[Project]:
     if not may_have_project(folder or get_current_directory()):
         return
-    from factorywager.model import __version__
-
-    from .project import load_project
-
     selected_profiles = tuple(selected)
     # Each item is a directory and the profiles to load it with. The loop appends the items that it discovers.
     queue: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected_profiles)]

@@ -20,6 +20,11 @@ from factorywager.system.files.reading import (
     read_user_file,
     read_user_file_flow,
 )
+lazy from factorywager.formats import dotenv
+lazy from factorywager.formats.password_managers.keepass import is_database
+lazy from factorywager.formats.recognition import detect_format
+
+lazy from .keepass_process import read_keepass
 
 if TYPE_CHECKING:
     from factorywager.formats.found import Format
@@ -106,16 +111,12 @@ def read_value_file(
             return ValueFile(title, path, kind, raw, ())
     kind = registry.with_secret_fields(wanted or _detect_format(raw, title), columns)
     if password is not None and kind.name == "keepass" and _is_keepass_database(raw):
-        from .keepass_process import read_keepass
-
         typed_password = password(title)
         # the time that a person took to type it does not count
         return ValueFile(
             title, path, kind, raw, (yield from read_keepass(raw, title, typed_password, Deadline(deadline.seconds)))
         )
     if format_name == "dotenv" and path is not None and not strict:
-        from factorywager.formats import dotenv
-
         values = dotenv.read(raw, title, os.environ, lenient=True)
     else:
         values = kind.read(raw, title, os.environ)
@@ -129,16 +130,10 @@ def read_value_file(
 
 
 def _detect_format(raw: bytes, title: str) -> Format:
-    from factorywager.formats.recognition import (
-        detect_format,  # `check` and `status` know their formats, and need not load it
-    )
-
     return detect_format(raw, title)
 
 
 def _is_keepass_database(raw: bytes) -> bool:
-    from factorywager.formats.password_managers.keepass import is_database
-
     return is_database(raw)
 
 

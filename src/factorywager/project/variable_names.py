@@ -7,6 +7,7 @@ from factorywager.flow import Flow
 from factorywager.model import Ref
 from factorywager.model.ref import variable_to_entry_name
 from factorywager.operations import Operations
+lazy from factorywager.stores.spelling import prefers_variables
 
 
 def has_other_spelling(operations: Operations, ref: Ref) -> Flow[bool]:
@@ -19,8 +20,6 @@ def has_other_spelling(operations: Operations, ref: Ref) -> Flow[bool]:
 
 def prefers_variable_names(operations: Operations, service: str) -> Flow[bool]:
     """Whether a new entry of this service is named after its variable; see `spelling.prefers_variables`."""
-    from factorywager.stores.spelling import prefers_variables
-
     terms = operations.terms()
     return (yield from prefers_variables((yield from operations.serving(terms)), terms, service))
 

@@ -8,6 +8,7 @@ import time
 from collections.abc import Container, Iterable
 from contextlib import suppress
 from typing import Final
+lazy from hashlib import blake2b
 
 from factorywager.errors import StoreError
 from factorywager.model import Ref
@@ -22,8 +23,6 @@ _MOVED: Final = "moved-"
 
 def hash_name(store: str, ref: Ref) -> str:
     """Identify an entry without showing its name."""
-    from hashlib import blake2b  # most deletions are not recorded
-
     return blake2b(repr((store, *ref)).encode(), digest_size=8).hexdigest()
 
 

@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
+lazy from json import dumps, loads
 
 from factorywager.model import Ref, Secret
 from factorywager.model.home import user_home
@@ -106,8 +107,6 @@ def create_journal[Item](items: Sequence[Item], begun: int, seconds: int, latest
 
 def encode_journal[Item](journal: Journal[Item], codec: Codec[Item]) -> bytes:
     """The journal as bytes."""
-    from json import dumps
-
     document = journal._asdict() | {
         "version": [FORMAT.number, codec.item_format.number],
         "items": [codec.encode(item) for item in journal.items],
@@ -121,8 +120,6 @@ def decode_journal[Item](raw: bytes, codec: Codec[Item]) -> Journal[Item]:
     Raises:
         UnavailableError: a later version wrote it.
     """
-    from json import loads
-
     document: dict[str, Any] = loads(raw)
     journal_version, item_version, *_ = document.pop("version", (None, None))
     FORMAT.check_version(journal_version)
@@ -135,16 +132,12 @@ def decode_journal[Item](raw: bytes, codec: Codec[Item]) -> Journal[Item]:
 
 def encode_item[Item](item: Item, codec: Codec[Item]) -> bytes:
     """Encode an updated item with its own format version, because its journal may use an older one."""
-    from json import dumps
-
     document, number = codec.encode(item), codec.item_format.number
     return dumps(document if number == 1 else [number, document]).encode()
 
 
 def decode_item[Item](raw: bytes, codec: Codec[Item]) -> Item:
     """The item that `encode_item` wrote; raises what `decode_journal` raises."""
-    from json import loads
-
     parsed = loads(raw)
     number, document = parsed if isinstance(parsed, list) else (None, parsed)
     return codec.read(document, number)

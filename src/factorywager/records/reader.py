@@ -24,6 +24,7 @@ from factorywager.model.secret import is_protected
 from factorywager.model.stored_format import StoredFormat
 from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
 from factorywager.system.files import lock
+lazy from factorywager.stores.abilities import Lasting
 
 from .fingerprints import Fingerprints
 from .journal import (
@@ -50,6 +51,7 @@ from .vaults import (
     make_record_directory,
     open_record_vault,
 )
+lazy from .writer import JournalWriter
 
 if TYPE_CHECKING:
     from factorywager.model import Info
@@ -58,7 +60,6 @@ if TYPE_CHECKING:
     from factorywager.system.files.lock import FileLock
 
     from .store_access import StoreAccess
-    from .writer import JournalWriter
 
 FORMAT: Final = StoredFormat("the records of earlier runs", 1)
 
@@ -288,8 +289,6 @@ class JournalReader[Item]:
         Raises:
             DeadlineError: another process holds the lock and did not end.
         """
-        from .writer import JournalWriter
-
         yield from self.locate()
         terms = self.terms()
         writer_lock = yield from lock_records(
@@ -362,8 +361,6 @@ def open_persistent_journals[Item](operations: StoreAccess, kind: JournalKind[It
     Raises:
         ArgumentValueError: the store's entries end with this process.
     """
-    from factorywager.stores.abilities import Lasting
-
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
         raise ArgumentValueError(

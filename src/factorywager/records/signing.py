@@ -4,7 +4,12 @@ The private key is one entry of `ref.SCAN_SERVICE` and never leaves the store.
 """
 
 import re
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
+lazy from hashlib import sha256
+
+lazy from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+lazy from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
+lazy from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
 from factorywager.errors import CorruptError, NotFoundError
 from factorywager.flow import Deadline, Flow
@@ -14,9 +19,6 @@ from factorywager.system.files.descriptor import FileErrors
 from factorywager.system.files.reading import FileKind, describe_path, read_user_file_flow
 
 from .keys import StoreKey
-
-if TYPE_CHECKING:
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 SIGNING_KEY_REF: Final = Ref(SCAN_SERVICE, "signing-key")
 
@@ -42,24 +44,16 @@ class VerifyingKey(NamedTuple):
     @property
     def id(self) -> str:
         """Identifies the key: 16 hexadecimal digits of its SHA-256."""
-        from hashlib import sha256
-
         return sha256(self.raw).hexdigest()[:_ID_DIGITS]
 
     @property
     def pem(self) -> str:
         """The key as OpenSSL reads it (SubjectPublicKeyInfo, RFC 8410)."""
-        from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
-        from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-
         key = Ed25519PublicKey.from_public_bytes(self.raw)
         return key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
 
     def verifies(self, data: bytes, signature: str) -> bool:
         """Whether the signature, 128 hexadecimal digits, is one of these bytes under this key."""
-        from cryptography.exceptions import InvalidSignature
-        from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
-
         if not _SIGNATURE.fullmatch(signature):
             return False  # capital digits would be another way to write the same
         try:
@@ -80,8 +74,6 @@ class Signer:
         self._key = key
 
     def _private(self) -> Ed25519PrivateKey:
-        from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-
         with self._key.bytes as view:
             seed = bytearray.fromhex(view.tobytes().decode())
         try:
@@ -114,10 +106,6 @@ def read_public_key(path: str) -> Flow[VerifyingKey]:
         NotFoundError, AccessDeniedError, PlatformError, TooLongError, DeadlineError: the file cannot be read.
         CorruptError: the file is something else.
     """
-    from cryptography.exceptions import UnsupportedAlgorithm
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
-    from cryptography.hazmat.primitives.serialization import load_pem_public_key
-
     deadline = Deadline(_READ_TIMEOUT)
     raw = (yield from read_user_file_flow(path, _PUBLIC_KEY_FILE, deadline)).raw
     try:

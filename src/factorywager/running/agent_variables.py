@@ -17,6 +17,8 @@ from typing import Final
 from factorywager.errors import CorruptError
 from factorywager.model.settings import BROKER_ENV, WITHHELD_VARIABLE
 from factorywager.system.proc_stat import read_proc_stat
+lazy from factorywager.model.agent_variables import FORWARDED_VARIABLES, is_store_variable
+lazy from factorywager.system.bus.address import find_user_runtime_dir
 
 _MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
 
@@ -45,9 +47,6 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     Raises:
         CorruptError: `BROKER_ENV` was not set by `fw agent run`.
     """
-    from factorywager.model.agent_variables import FORWARDED_VARIABLES, is_store_variable
-    from factorywager.system.bus.address import find_user_runtime_dir
-
     # Agents pass HOME on unchanged. If ours is another, the caller has chosen a separate environment.
     if "HOME" in agent and "HOME" in os.environ and agent["HOME"] != os.environ["HOME"]:
         agent = {}

@@ -16,6 +16,7 @@ from factorywager.errors import AccessDeniedError, PlatformError
 from factorywager.flow import Deadline, Flow
 from factorywager.model.settings import BROKER
 from factorywager.system.http_network import matches_no_proxy, parse_proxy_url
+lazy from factorywager.system.http import HttpClient, HttpRequest
 
 BROKER_HOST: Final = "broker.invalid"  # which nobody else can have (RFC 6761, 6.4)
 OUTSIDE_BROKER_HINT: Final = "run it in another terminal, outside `fw agent run`"
@@ -37,8 +38,6 @@ def request_placeholder(
         AccessDeniedError: the tool's requests to this place do not pass the broker.
         StoreError: the broker did not answer.
     """
-    from factorywager.system.http import HttpClient, HttpRequest  # the broker needs none of it
-
     server = parse_server(place)
     host, _, port = server.partition(":")
     address = environment[BROKER]

@@ -9,8 +9,11 @@ import os
 import sys
 from collections.abc import Collection, Mapping
 from typing import Final
+lazy from base64 import b64decode
+lazy from zlib import decompressobj, error
 
 from factorywager.model.settings import BROKER, BROKER_ENV, PREFIX, SETTINGS, WITHHELD_VARIABLE
+lazy from factorywager.formats.classification import find_suspicion
 
 # Variables that programs need to run at all, and others that reveal no secret (POSIX, 8.3; the XDG base directories).
 _BASIC_VARIABLES: Final = frozenset(
@@ -143,9 +146,6 @@ def _decompress_stash(stash: bytes) -> bytes | None:
     """The contents of a stash: JSON as it is, or compressed and in base64, as direnv and mise write it."""
     if stash[:1] in (b"{", b"["):
         return stash
-    from base64 import b64decode
-    from zlib import decompressobj, error
-
     try:
         compressed = b64decode(stash + b"=" * (-len(stash) % 4), altchars=b"-_" if {*b"-_"} & {*stash} else None)
         decompressor = decompressobj()
@@ -157,6 +157,4 @@ def _decompress_stash(stash: bytes) -> bytes | None:
 
 def looks_secret(name: bytes, value: bytes) -> bool:
     """Whether a variable looks as if its value were a secret."""
-    from factorywager.formats.classification import find_suspicion
-
     return find_suspicion(name.decode(errors="replace"), value.decode(errors="replace")) is not None

@@ -13,6 +13,7 @@ from factorywager.errors import UnavailableError
 from factorywager.matching.anchors import SearchPattern
 from factorywager.matching.masked_forms import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
 from factorywager.matching.masker import Masker, PatternFinder, PurePythonFinder, format_mask
+lazy from factorywager.matching.vectorscan import compile_patterns
 
 from .child_environment import ChildEnvironment
 from .environment import looks_secret, respell_names
@@ -174,8 +175,6 @@ class MaskEngine:
     __slots__ = ("_database", "_found", "_note")
 
     def __init__(self, patterns: Sequence[SearchPattern]) -> None:
-        from factorywager.matching.vectorscan import compile_patterns
-
         fillers = [_make_filler(number) for number in range(_MIN_PATTERNS - len(patterns))]
         expressions = [pattern.expression for pattern in (*patterns, *fillers)]
         in_either_case = [pattern.ignores_case for pattern in (*patterns, *fillers)]

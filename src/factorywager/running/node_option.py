@@ -21,6 +21,10 @@ from factorywager.project.start_hooks.switches import (
     locate_node_hook,
     remove_node_option,
 )
+lazy from factorywager.project.dotenv.preload import build_node_options
+lazy from factorywager.project.location import get_current_directory
+lazy from factorywager.project.start_hooks.checkouts import advise_setup, is_in_own_checkout
+lazy from factorywager.project.start_hooks.node_hook import has_node_package
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -47,8 +51,6 @@ def remove_start_hook(environment: Mapping[str, str]) -> dict[str, str]:
 
 def remove_preload(variables: dict[str, str]) -> None:
     """Take the option of `fw allow --shell` out of a value that the user has edited, and that is not restored."""
-    from factorywager.project.dotenv.preload import build_node_options
-
     option = build_node_options({})
     if option in variables.get(NAME, ""):
         variables[NAME] = variables[NAME].replace(f"{option} ", "").replace(f" {option}", "")
@@ -63,9 +65,6 @@ def format_addition(session: Session, code: NodeOptionsCode, notes: list[str]) -
     """Return the code that adds the option inside a checkout, and makes the shell notice a change of the variable."""
     if not is_node_hook_on() or os.environ.get(MARK) == OFF or is_behind_broker():
         return ""
-    from factorywager.project.location import get_current_directory
-    from factorywager.project.start_hooks.checkouts import is_in_own_checkout
-
     try:
         if is_in_own_checkout(get_current_directory()):
             return code.prepend(format_node_option()) + code.watch
@@ -78,9 +77,6 @@ def format_addition(session: Session, code: NodeOptionsCode, notes: list[str]) -
 
 def _mention_setup(session: Session) -> None:
     """Say once for each Node project that its checkout is not on record."""
-    from factorywager.project.start_hooks.checkouts import advise_setup
-    from factorywager.project.start_hooks.node_hook import has_node_package
-
     try:
         project = current.project(session)
     except FactoryWagerError:

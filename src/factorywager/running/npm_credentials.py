@@ -25,9 +25,11 @@ from factorywager.model.reference import parse
 from factorywager.system.files.exchange import read_if_exists
 from factorywager.system.files.reading import FileKind
 from factorywager.system.processes import Command, RunProcess, find_program
+lazy from factorywager.formats.tool_files.npmrc import quote_npmrc_value
 
 from .child_environment import ChildEnvironment
 from .npm_files import list_missing_variables, list_npm_files
+lazy from .broker_client import request_placeholder
 
 if TYPE_CHECKING:
     from factorywager.operations import Operations
@@ -93,8 +95,6 @@ def _read_text(path: str) -> str:
 
 def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironment]:
     """Return npm's environment behind the broker, with placeholders instead of its credentials."""
-    from .broker_client import request_placeholder
-
     environment = dict(prepared.environment)
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
     for name in [variable for variable in prepared.secret_values if variable.startswith(_LOGIN_PREFIX)]:
@@ -155,8 +155,6 @@ def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | No
 
 
 def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
-    from factorywager.formats.tool_files.npmrc import quote_npmrc_value
-
     for name, value in logins.items():
         yield f"{name.removeprefix(_SETTING_PREFIX).decode()}={quote_npmrc_value(value.decode())}\n"
 

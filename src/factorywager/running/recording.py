@@ -12,6 +12,7 @@ from factorywager.project.nested_runs.delivery_record import (
     KIND_SETTING,
     VariableOrigin,
 )
+lazy from factorywager.project.nested_runs.inheritance import InheritedEnvironment
 
 from .environment import encode_name, read_own_environment
 
@@ -33,8 +34,6 @@ class OriginTracker:
         self._declared = declared
         self._inherited = None
         if any(name in os.environ for name in (DELIVERED_VARIABLE, HOOK_STATE, DROPPED_VARIABLE)):
-            from factorywager.project.nested_runs.inheritance import InheritedEnvironment
-
             self._inherited = InheritedEnvironment(os.environ, project, settings)
 
     def remove_replaced(

@@ -7,6 +7,12 @@ from factorywager.flow import Flow
 from factorywager.model import Secret
 from factorywager.model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, is_reference, parse
 from factorywager.operations import Operations
+lazy from factorywager.formats.dotenv import find_commented_references, read_values
+lazy from factorywager.project.dotenv.syntax.lines import index_lines
+lazy from factorywager.project.folder_services import find_folder_service
+lazy from factorywager.project.location import get_current_directory
+lazy from factorywager.project.sources.bulk import build_not_found_error, read_references
+lazy from factorywager.system.files.reading import decode_file_text, read_regular_file
 
 _SCHEME = SCHEME.encode()
 
@@ -49,9 +55,6 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
 
     Only the user may decide that a file of variables counts: it may be another person's.
     """
-    from factorywager.formats.dotenv import find_commented_references, read_values
-    from factorywager.system.files.reading import decode_file_text, read_regular_file
-
     try:
         text = read_regular_file(".env", 1 << 20)
         values = read_values(text, ".env", {}, lenient=True) if _SCHEME in text else {}
@@ -59,14 +62,9 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
         return [], []
     commented = [comment.key for comment in find_commented_references(text) if comment.key not in values]
     if commented:
-        from factorywager.project.folder_services import find_folder_service
-        from factorywager.project.location import get_current_directory
-
         if find_folder_service(get_current_directory(), above=False) is None:  # a person has made the comments
             commented = []
     if b"FW_" in text:
-        from factorywager.project.dotenv.syntax.lines import index_lines
-
         commented += [line.name for line in index_lines(decode_file_text(text)).values() if line.form == "reference"]
     referring = [name for name, value in values.items() if is_reference(value)]
     return _select_unset(referring, parent), _select_unset(commented, parent)
@@ -89,8 +87,6 @@ def resolve_references(operations: Operations, wanted: Mapping[bytes, Reference]
     """
     if not wanted:
         return {}
-    from factorywager.project.sources.bulk import build_not_found_error, read_references
-
     result = yield from read_references(operations, wanted.values())
     try:
         for variable, reference in wanted.items():

@@ -5,6 +5,9 @@ from typing import TYPE_CHECKING
 from factorywager.model.paths import format_path
 from factorywager.project.delivery import explain_withheld, list_deliverable
 from factorywager.project.dotenv.grouping import VariableWarning
+lazy from factorywager.project.dotenv.checks.doubts import describe_doubts
+lazy from factorywager.project.dotenv.settings import is_restricted
+lazy from factorywager.project.dotenv.values import collect_dependencies
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -65,8 +68,6 @@ class VariableSelection:
     def warn_of_doubts(self, names: Iterable[str], *, is_for_program: bool = False) -> None:
         """Add the warnings of `describe_doubts`."""
         if self.resolver.manifest.dotenvs:
-            from factorywager.project.dotenv.checks.doubts import describe_doubts
-
             self.warnings += describe_doubts(self.resolver, names, is_for_program=is_for_program)
 
     def read_settings(
@@ -77,9 +78,6 @@ class VariableSelection:
             self._warn_of_unlisted_files(warn)
         if not self.settings:
             return {}
-        from factorywager.project.dotenv.settings import is_restricted
-        from factorywager.project.dotenv.values import collect_dependencies
-
         resolver, included = self.resolver, {}
         hidden = resolver.manifest.declarations.keys() - {*self.declared}
         outcomes = yield from resolver.read_settings(self.settings, unlock=unlock, callers_first=callers_first)

@@ -5,7 +5,8 @@ Every method is a flow, and follows the error rules in ``store.py``.
 
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
-from typing import TYPE_CHECKING, Literal, Protocol, runtime_checkable
+from typing import Literal, Protocol, runtime_checkable
+lazy import datetime
 
 from factorywager.errors import ConflictError, NotFoundError, StoreError
 from factorywager.flow import Flow
@@ -15,9 +16,6 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import format_ref_arguments
 
 from .store import VERSIONS_KEPT, Options, Terms
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 
 @runtime_checkable
@@ -297,7 +295,7 @@ class KeepsVersions(Protocol):
 class TakesHistory(Protocol):
     """Can transfer previous versions to a secret that was copied or renamed from another one."""
 
-    def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None, terms: Terms) -> Flow[None]:
+    def inherit(self, ref: Ref, former: Sequence[Former], since: datetime.datetime | None, terms: Terms) -> Flow[None]:
         """Atomically insert versions before the current one, dropping the oldest if there are too many.
 
         Args:
@@ -311,7 +309,7 @@ class Former(NamedTuple):
     """A previous value of a secret, and when it was written, if known."""
 
     value: Secret
-    written: datetime | None
+    written: datetime.datetime | None
 
 
 def drop_excess_repeats(former: Sequence[Former], present: Former) -> Sequence[Former]:

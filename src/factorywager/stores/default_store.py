@@ -22,10 +22,16 @@ from factorywager.flow import Flow, Lock, blocking, forks
 from factorywager.model.home import default_vault_directory, shorten_path, vault_directory_without_env
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.settings import Settings
+lazy from factorywager.model.shell import quote_argument
+lazy from factorywager.model.stored_format import StoredFormat
+lazy from factorywager.system.bus.address import USER_BUS_MARK, find_user_runtime_dir, needs_user_bus_mark
+lazy from factorywager.system.files.private import check_can_make_directory, make_private_directory, try_remove
+lazy from factorywager.system.files.writing import create_atomically
 
 from .choice import get_isolated_store
 from .provider import find_keyring_name, is_system_keyring
 from .store import Store, Terms
+lazy from .container_volumes import is_lost_with_container
 
 if TYPE_CHECKING:
     from .abilities import Lists, Reachable
@@ -170,15 +176,11 @@ def locate_default_store_file(settings: Settings) -> str:
 
 def format_default_command(store: str, settings: Settings) -> str:
     """Return the shell command that changes the default store."""
-    from factorywager.model.shell import quote_argument
-
     return f"echo {store} > {quote_argument(locate_default_store_file(settings))}"
 
 
 def describe_fallback(reason: str, settings: Settings) -> str:
     """Return the warning that the vault is used because there is no keyring. `fw doctor` has advice for each host."""
-    from .container_volumes import is_lost_with_container
-
     directory = default_vault_directory(settings)
     text = (
         f"no system keyring is available ({reason}); using the encrypted vault in {shorten_path(directory)}. "
@@ -206,8 +208,6 @@ def _is_final(record: str | None) -> bool:
 def _lacks_bus_variables() -> bool:
     if sys.platform != "linux":
         return False
-    from factorywager.system.bus.address import find_user_runtime_dir
-
     return find_user_runtime_dir() is not None
 
 
@@ -249,8 +249,6 @@ def _read_record(settings: Settings) -> str | None:
         return None
     if word in ("", VAULT, _FALLBACK, _BOTH, find_keyring_name()):
         return word or None
-    from factorywager.model.stored_format import StoredFormat
-
     if (number := word.partition(":")[0]).isdecimal():
         StoredFormat(path, 1).check_version(number)
     raise CorruptError(
@@ -261,9 +259,6 @@ def _read_record(settings: Settings) -> str | None:
 
 def _write_record(home: str, record: str) -> None:
     """Write the record, unless another process or the user has just written a final one."""
-    from factorywager.system.files.private import check_can_make_directory, make_private_directory, try_remove
-    from factorywager.system.files.writing import create_atomically
-
     if not is_default_remembered(Settings({"flag": {"home": home}})):
         check_can_make_directory(home)  # first: an attempt to write would make the daemon give up on every command
         make_private_directory(home)
@@ -273,9 +268,6 @@ def _write_record(home: str, record: str) -> None:
 
 def _write_records_for_bare_env(keyring: str) -> None:
     """Let a process with only HOME and PATH, which lacks FACTORYWAGER_HOME and XDG_DATA_HOME, find the keyring too."""
-    from factorywager.system.bus.address import USER_BUS_MARK, needs_user_bus_mark
-    from factorywager.system.files.writing import create_atomically
-
     home = vault_directory_without_env()
     if not _has_vault(Settings({"flag": {"home": home}})):
         _write_record(home, keyring)

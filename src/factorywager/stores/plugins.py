@@ -5,6 +5,7 @@ Reading packages' metadata costs more than a whole `get`, so a built-in name is 
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
+lazy from importlib.metadata import entry_points
 
 from factorywager.errors import UnavailableError
 
@@ -65,6 +66,4 @@ class Plugins:
         return UnavailableError(f"the {self.kind} {name!r} {problem}", hint=hint)
 
     def _points(self) -> Sequence[EntryPoint]:
-        from importlib.metadata import entry_points
-
         return tuple(entry_points(group=self.group))

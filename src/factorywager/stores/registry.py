@@ -14,6 +14,7 @@ from factorywager.errors import ArgumentValueError, FactoryWagerError, Unavailab
 from factorywager.model.home import default_vault_directory
 from factorywager.model.ref import describe_store
 from factorywager.model.settings import SOCKET, STORE, Settings, describe_origin
+lazy from factorywager.model.suggestions import suggest_name
 
 from .choice import FixedChoice, LazyChoice, StoreChoice, get_isolated_store
 from .provider import (
@@ -28,21 +29,30 @@ from .provider import (
     open_system_keyring,
 )
 from .store import Store
+lazy from .aws.fields import JsonFields
+lazy from .aws.store import AwsStore
+lazy from .command.provider import load_command_providers
+lazy from .default_store import DefaultStore, list_used_stores
+lazy from .fields import FieldsStore
+lazy from .forwarded.store import ForwardedStore
+lazy from .memory import MemoryStore
+lazy from .openbao.any_version import AnyVersionStore
+lazy from .openbao.location import KV_V1_SUFFIX
+lazy from .openbao.unversioned import UnversionedStore
+lazy from .plugins import Plugins
+lazy from .split import SplitKeyring
+lazy from .team.store import TeamStore
+lazy from .vault.store import VaultStore
 
 if TYPE_CHECKING:
     from .aws.parameters import ParameterStore
     from .azure.store import AzureStore
     from .conjur.store import ConjurStore
-    from .default_store import DefaultStore
     from .doppler.store import DopplerStore
     from .google.store import GoogleStore
     from .infisical.store import InfisicalStore
     from .kubernetes.store import KubernetesStore
-    from .memory import MemoryStore
     from .onepassword.store import OnePasswordStore
-    from .plugins import Plugins
-    from .split import SplitKeyring
-    from .team.store import TeamStore
 
     # `BUILT_IN` names them as strings, and programs such as PyInstaller bundle only what is imported.
     _BUNDLED_STORES: tuple[type[Store], ...] = (
@@ -61,32 +71,19 @@ _REQUIRED_ATTRIBUTES: Final = ("scheme", "summary", "platforms", "open")
 
 
 def open_vault(settings: Settings) -> Store:
-    from .vault.store import VaultStore
-
     return VaultStore(settings=settings)
 
 
 def open_openbao(settings: Settings) -> Store:
-    from .fields import FieldsStore
-    from .openbao.location import KV_V1_SUFFIX
-
     place = find_store_address("openbao", settings)
     if place.endswith(KV_V1_SUFFIX):
-        from .openbao.unversioned import UnversionedStore
-
         unversioned = UnversionedStore(place)
         return FieldsStore(unversioned, unversioned)
-    from .openbao.any_version import AnyVersionStore
-
     store = AnyVersionStore(place)
     return FieldsStore(store, store)
 
 
 def open_aws(settings: Settings) -> Store:
-    from .aws.fields import JsonFields
-    from .aws.store import AwsStore
-    from .fields import FieldsStore
-
     store = AwsStore(find_store_address("aws", settings))
     return FieldsStore(store, JsonFields(store))
 
@@ -95,8 +92,6 @@ _shared_teams: dict[tuple[str, str | None], TeamStore] | None = None  # by place
 
 
 def open_team(settings: Settings) -> Store:
-    from .team.store import TeamStore
-
     place = find_store_address("team", settings)
     if _shared_teams is None:
         return TeamStore(place, settings, key_store=open_user_store)
@@ -128,8 +123,6 @@ def share_team_stores() -> Iterator[None]:
 
 
 def open_forwarded(settings: Settings) -> Store:
-    from .forwarded.store import ForwardedStore
-
     return ForwardedStore(settings.find(SOCKET)[0])
 
 
@@ -180,8 +173,6 @@ class Registry:
         """
         if (built_in := self._built_in.get(name)) is not None:
             return built_in
-        from .command.provider import load_command_providers
-
         return load_command_providers().get(name) or _load_plugin_provider(name, source, self.names)
 
     def names(self) -> tuple[str, ...]:
@@ -198,8 +189,6 @@ class Registry:
 
     def list_command_providers(self) -> Mapping[str, Provider]:
         """The providers of the user's ``stores.toml``; none if the file is wrong, which `provider` reports."""
-        from .command.provider import load_command_providers
-
         try:
             return load_command_providers()
         except FactoryWagerError:
@@ -233,8 +222,6 @@ class Registry:
 
     def open_default(self, settings: Settings) -> DefaultStore:
         """The store that the user has used before; at first, the system keyring if there is one, else the vault."""
-        from .default_store import DefaultStore
-
         return DefaultStore(
             lambda: self.add_moved_services(open_system_keyring(settings), settings),
             lambda: self._built_in["vault"].open(settings),
@@ -250,8 +237,6 @@ class Registry:
 
     def open_split(self, settings: Settings, keyring: Store | None = None) -> SplitKeyring:
         """Like `add_moved_services`, even if nothing has been moved yet."""
-        from .split import SplitKeyring
-
         vault, directory = self._built_in["vault"], locate_moved_services(settings)
         return SplitKeyring(keyring or open_system_keyring(settings), lambda: vault.open(settings), directory)
 
@@ -290,8 +275,6 @@ def open_store_lazily(store: str | None = None) -> StoreChoice:
 def _choose_memory(settings: Settings) -> StoreChoice:
     if Settings.current().store == "memory":
         return PROVIDERS.select_store(settings)
-    from .memory import MemoryStore
-
     return FixedChoice(MemoryStore())
 
 
@@ -324,8 +307,6 @@ def list_other_local_stores(name: str) -> Sequence[str]:
     Raises:
         CorruptError, UnavailableError: the file that remembers the default store is damaged, or from a later version.
     """
-    from .default_store import list_used_stores
-
     return [store for store in list_used_stores(Settings.current()) if store != name] if is_user_store(name) else []
 
 
@@ -355,8 +336,6 @@ def open_provider(provider: Provider, settings: Settings, registry: Registry = P
 
 
 def _plugins() -> Plugins:
-    from .plugins import Plugins
-
     return Plugins("factorywager.stores", "provider")
 
 
@@ -372,8 +351,6 @@ _STORE_ALIASES: Final = {
 
 def _suggest_store(name: str, known: Sequence[str]) -> str:
     """The hint for an unknown store.  It never repeats ``name``, which could be a secret."""
-    from factorywager.model.suggestions import suggest_name
-
     suggestion = _STORE_ALIASES.get(name.lower()) or suggest_name(name, known)
     available = f"stores: {', '.join(known)}"
     return f"did you mean `{suggestion}`? Available {available}" if suggestion else f"available {available}"

@@ -18,16 +18,21 @@ from factorywager.model import Ref, Secret
 from factorywager.model.ref import DEMO_SERVICE, HELPERS_SERVICE, is_reserved
 from factorywager.model.secret import is_protected
 from factorywager.model.standard_names import SERVICE
+lazy from factorywager.system.files.private import make_private_directory, remove
+lazy from factorywager.system.files.writing import create_atomically
 
 from .limits import check_limits
 from .store import Options, Store, Terms
+lazy from .abilities import Diagnosis, Former
+lazy from .full_entry import FullEntry
+lazy from .snapshots import SnapshotWatch
+lazy from .vault.wire import Mode
 
 if TYPE_CHECKING:
     from factorywager.errors import StoreError
     from factorywager.model import Info
 
-    from .abilities import Diagnosis, Watch
-    from .full_entry import FullEntry
+    from .abilities import Watch
     from .snapshots import Snapshot
     from .vault.store import VaultStore
 
@@ -105,9 +110,6 @@ class SplitKeyring:
 
     def switch(self, service: str, *, to_vault: bool) -> None:
         """Use the vault or the keyring for a service from now on. Its entries must be there already."""
-        from factorywager.system.files.private import make_private_directory, remove
-        from factorywager.system.files.writing import create_atomically
-
         if to_vault:
             make_private_directory(self.directory)
             create_atomically(self._locate_mark(service), f"{service}\n".encode())
@@ -186,7 +188,6 @@ class SplitKeyring:
     def _watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         if service is not None:
             return cast("Watch", (yield from self._select_store(service).watch(service, terms)))
-        from .snapshots import SnapshotWatch
 
         def take_snapshot() -> Flow[Snapshot]:
             infos = yield from self.list(None, Terms(Deadline(terms.deadline.seconds), terms.interactive))
@@ -197,8 +198,6 @@ class SplitKeyring:
         return watch
 
     def examine(self, terms: Terms) -> Flow[builtins.list[Diagnosis]]:
-        from .abilities import Diagnosis
-
         findings = [
             finding._replace(state="ok", hint=None) if "--move-projects" in (finding.hint or "") else finding
             for finding in (yield from self.keyring.examine(terms))
@@ -240,8 +239,6 @@ class SplitKeyring:
 
     def _write_to_vault(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Add no version to the vault's own history: `protect` and `purge` clean only the keyring's."""
-        from .abilities import Former
-        from .full_entry import FullEntry
 
         def replace(old: FullEntry | None, new: FullEntry) -> FullEntry:
             assert new.current is not None
@@ -255,6 +252,4 @@ class SplitKeyring:
 
     def _ensure_vault(self, terms: Terms) -> Flow[None]:
         """If the vault was removed, do not let a write create one whose key is in a file."""
-        from .vault.wire import Mode
-
         return self.vault.admin.ensure(Mode.SEALED, terms)

@@ -19,10 +19,10 @@ from factorywager.flow.threads import reject_during_shutdown, start_daemon_threa
 from .files.descriptor import make_reader, wait_readable
 from .libc import open_pidfd
 from .start import start_process
+lazy from .windows_jobs import Job
 
 if TYPE_CHECKING:
     from .processes import Command
-    from .windows_jobs import Job
 
 _MAX_STDERR: Final = 1 << 16  # bytes of standard error that are kept; the rest is read and dropped
 _KILL_TIMEOUT: Final = 10.0  # seconds for a killed process to be gone
@@ -75,8 +75,6 @@ class ChildProcess:
         self._process = start_process(command, stdin, subprocess.PIPE, errors, flags=_DETACH_FLAGS | _SUSPENDED)
         self._job: Job | None = None
         if os.name == "nt":
-            from .windows_jobs import Job
-
             self._job = Job()
             self._job.adopt(int(getattr(self._process, "_handle")))  # noqa: B009 - only there on Windows
         assert self._process.stdout is not None

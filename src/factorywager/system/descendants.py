@@ -7,8 +7,11 @@ from contextlib import suppress
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.errors import FactoryWagerError
+lazy from factorywager.flow import Deadline
 
 from .proc_stat import read_proc_stat
+lazy from .processes import Command, RunProcess
 
 # Linux has not enforced RLIMIT_LOCKS since 2.4.25, but every child inherits it. Unlike a variable or a descriptor, it
 # survives `env -i`, closefrom(3), a changed process title and PR_SET_DUMPABLE.
@@ -98,11 +101,6 @@ def _read_process(pid: int) -> ProcessInfo | None:
 
 
 def _run_ps(*options: str) -> list[bytes]:
-    from factorywager.errors import FactoryWagerError
-    from factorywager.flow import Deadline
-
-    from .processes import Command, RunProcess
-
     with suppress(FactoryWagerError):
         listed = RunProcess(Command(["/bin/ps", *options], {}), Deadline(_PS_TIMEOUT), max_output=_PS_OUTPUT).perform()
         return listed.output.splitlines()

@@ -7,6 +7,7 @@ import re
 import time
 from collections.abc import ItemsView, Mapping
 from typing import Final, Protocol
+lazy from email.utils import parsedate_to_datetime
 
 from factorywager.model import __version__
 
@@ -52,8 +53,6 @@ class Headers:
     @property
     def server_time(self) -> float:
         """The time at the server when it answered, in seconds since 1970; this machine's time if it did not tell."""
-        from email.utils import parsedate_to_datetime
-
         try:
             return parsedate_to_datetime(self.get("Date")).timestamp()
         except TypeError, ValueError:

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable
 from functools import cache
 from typing import Any, Final
+lazy import ctypes
 
 from .libc import call
 
@@ -41,8 +42,6 @@ def make_key_updater(description: bytes, keyring: int) -> Callable[[bytes], None
     numbers = _numbers()
     if numbers is None:
         return lambda payload: None
-    import ctypes
-
     syscall = _syscall()
     number, ring = ctypes.c_long(numbers[0]), ctypes.c_long(keyring)
     kind, name = ctypes.c_char_p(b"user"), ctypes.c_char_p(description)
@@ -79,16 +78,12 @@ def join_new_session_keyring(*, link_user_keyring: bool = True) -> None:
         if link_user_keyring:
             keyctl(_LINK, _USER, SESSION)
     else:
-        import ctypes
-
         number = ctypes.get_errno()
         if keyctl(_GET_ID, SESSION, 0) >= 0:  # where there are no keyrings, nothing is inherited
             raise OSError(number, os.strerror(number))
 
 
 def _call(which: int, *arguments: object) -> int:
-    import ctypes  # 1.4 ms, which `join_new_session_keyring` does without
-
     numbers = _numbers()
     if numbers is None:
         ctypes.set_errno(errno.ENOSYS)
@@ -106,8 +101,6 @@ def _numbers() -> tuple[int, int] | None:
 @cache
 def _syscall() -> Any:
     """syscall(2); to find it takes longer than most calls."""
-    import ctypes
-
     function = ctypes.CDLL(None, use_errno=True).syscall
     function.restype = ctypes.c_long
     return function

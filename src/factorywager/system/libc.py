@@ -3,6 +3,7 @@
 import os
 import sys
 from typing import Final
+lazy import ctypes
 
 _SET_PDEATHSIG: Final = 1  # linux/prctl.h
 _SET_DUMPABLE: Final = 4
@@ -37,8 +38,6 @@ def create_memory_file(name: str, *, sealable: bool = False) -> int:
     flags = _MFD_CLOEXEC | (_MFD_ALLOW_SEALING if sealable else 0)
     if sys.platform == "linux" and hasattr(os, "memfd_create"):
         return os.memfd_create(name, flags)
-    import ctypes
-
     descriptor = int(ctypes.CDLL(None, use_errno=True).memfd_create(os.fsencode(name), flags))
     if descriptor < 0:
         raise OSError(number := ctypes.get_errno(), os.strerror(number))

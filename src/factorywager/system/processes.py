@@ -10,8 +10,11 @@ from typing import Final, NamedTuple
 
 from factorywager.errors import PlatformError
 from factorywager.flow.request import Deadline, Request
+lazy from factorywager.flow.workers import run_in_worker
+lazy from factorywager.model.installation import format_global_install_hint
 
 from .child import ChildProcess
+lazy from .windows_programs import find_executable
 
 _MAX_OUTPUT: Final = 1 << 20  # bytes
 # The directory that contains this package; `python_argv` ignores ``PYTHONPATH``.
@@ -56,8 +59,6 @@ def find_program(name: str, environment: Mapping[str, str]) -> str:
     """
     directories = environment.get("PATH", os.defpath).split(os.pathsep)
     if os.name == "nt":
-        from .windows_programs import find_executable
-
         executable = find_executable(
             name, environment, [directory for directory in directories if os.path.isabs(directory.strip('"'))]
         )
@@ -118,8 +119,6 @@ class RunProcess(Request[ProcessResult]):
             return ProcessResult(status, bytes(output), child.error_line, child.errors)
 
     async def perform_async(self) -> ProcessResult:
-        from factorywager.flow.workers import run_in_worker
-
         try:
             return await run_in_worker(self.perform, self._deadline)
         finally:
@@ -137,8 +136,6 @@ def require_in_path(program: str, environment: Mapping[str, str]) -> str:
     try:
         return find_program(program, environment)
     except PlatformError:
-        from factorywager.model.installation import format_global_install_hint
-
         raise PlatformError(
             f"{program} is not in PATH, so other tools cannot start it",
             hint=f"{format_global_install_hint()}; then try again",

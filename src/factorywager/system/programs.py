@@ -8,6 +8,8 @@ from factorywager.errors import PlatformError, make_untrusted_error
 from factorywager.flow import Deadline, Flow
 from factorywager.model.settings import PREFIX
 
+lazy from .processes import Command, RunProcess, find_program
+
 if TYPE_CHECKING:
     from .processes import ProcessResult
 
@@ -53,8 +55,6 @@ class ProjectCommandRunner:
             PlatformError: it cannot be started, or prints more than a value.
             DeadlineError: it does not end in time.
         """
-        from .processes import Command, RunProcess, find_program
-
         if not self._allowed():
             raise make_untrusted_error("this project is not allowed to run commands yet")
         program = argv[0]

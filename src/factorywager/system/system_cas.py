@@ -6,10 +6,8 @@ python.org's Python for macOS has none until the user runs its ``Install Certifi
 import os
 import re
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
-
-if TYPE_CHECKING:
-    import ssl
+from typing import Final
+lazy import ssl
 
 # Debian and Arch; Fedora; openSUSE; RHEL; Alpine, macOS and the BSDs (Go's crypto/x509/root_linux.go and root_bsd.go).
 _BUNDLES: Final = (
@@ -31,8 +29,6 @@ def list_system_bundles() -> tuple[str, ...]:
     """The files that may hold the system's CA certificates, in order of preference."""
     if os.name == "nt":  # it has a certificate store instead, and any user may create C:\etc
         return ()
-    import ssl
-
     return (ssl.get_default_verify_paths().openssl_cafile, *_BUNDLES)
 
 
@@ -41,8 +37,6 @@ def load_system_cas(context: ssl.SSLContext) -> None:
 
     ``SSL_CERT_FILE`` and ``SSL_CERT_DIR`` are the user's choice: with either of them, no bundle is added.
     """
-    import ssl
-
     context.load_default_certs()
     if "SSL_CERT_FILE" in os.environ or "SSL_CERT_DIR" in os.environ or context.cert_store_stats()["x509"]:
         return

@@ -8,6 +8,8 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, Final
 
+lazy from factorywager import aio, blocking
+
 FACADES: Final = ("blocking", "asyncio")
 
 
@@ -120,11 +122,7 @@ def in_threads(functions: list[Callable[[], Any]]) -> list[Any]:
 def make_caller(facade: str, kind: str = "Secrets", /, *args: Any, **kwargs: Any) -> Caller:
     """A facade object of the given kind (``Secrets``, ``SecretsManager``, ``HybridConfig``) with its own loop."""
     if facade == "blocking":
-        from factorywager import blocking
-
         return Caller(getattr(blocking, kind)(*args, **kwargs), None)
-    from factorywager import aio
-
     name = "AsyncSecrets" if kind == "Secrets" else kind
     return Caller(getattr(aio, name)(*args, **kwargs), asyncio.new_event_loop())
 

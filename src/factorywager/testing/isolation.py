@@ -13,6 +13,10 @@ from factorywager.errors import UnavailableError
 from factorywager.flow import forks
 from factorywager.stores.choice import ISOLATED_BUS, end_isolation_in_child, set_isolated_store
 from factorywager.stores.memory import ProcessMemory
+lazy from factorywager.stores.credential_manager import advapi
+lazy from factorywager.stores.keychain.frameworks import Frameworks
+lazy from factorywager.stores.vault.store import VaultStore
+lazy from factorywager.system.bus.requests import BusCall, ConnectBus
 
 _PREFIX = "FACTORYWAGER_"
 
@@ -39,8 +43,6 @@ class IsolatedSecrets:
 
         That vault is separate from the memory store: a child only sees the secrets that the test puts there.
         """
-        from factorywager.stores.vault.store import VaultStore
-
         return Secrets(VaultStore(self.home), interactive=False)
 
     def after_fork(self) -> None:
@@ -101,9 +103,6 @@ def _environment(home: Path) -> dict[str, str]:
 
 def _guard(reject: Callable[[str], NoReturn], stack: ExitStack) -> None:
     """Close every way from this process to an OS store."""
-    from factorywager.stores.credential_manager import advapi
-    from factorywager.stores.keychain.frameworks import Frameworks
-    from factorywager.system.bus.requests import BusCall, ConnectBus
 
     async def refuse_awaited(*_: Any) -> NoReturn:
         reject("the session bus")

@@ -2,8 +2,13 @@
 
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
+lazy from contextlib import ExitStack
 
 import pytest
+
+lazy from factorywager.model.settings import Settings
+
+lazy from .isolation import isolated
 
 if TYPE_CHECKING:
     from .isolation import IsolatedSecrets
@@ -17,10 +22,6 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
     Pass it the daemon to imitate, such as `KWALLET`. The default is GNOME Keyring. If no store is named,
     it also selects this one.
     """
-    from contextlib import ExitStack
-
-    from factorywager.model.settings import Settings
-
     with ExitStack() as stack:
 
         def start(personality: Personality | None = None) -> FakeSecretService:
@@ -42,8 +43,6 @@ def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Isola
     Child processes get an empty vault in pytest's temporary directory instead; see `IsolatedSecrets`. For another
     scope, use `factorywager.testing.isolated` in your own fixture.
     """
-    from .isolation import isolated
-
     try:
         with isolated(tmp_path_factory.mktemp("secrets") / "vault") as isolated_store:
             yield isolated_store

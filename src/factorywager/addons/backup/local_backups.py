@@ -10,6 +10,7 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
 from zlib import crc32
+lazy from platform import node
 
 from factorywager.errors import StoreError, UnavailableError
 from factorywager.model.home import default_vault_directory, records_directory
@@ -126,8 +127,6 @@ def _describe_installation() -> tuple[str, str]:
 
     Two computers of one name may save into one folder, so the digest includes the home's `read_identity`.
     """
-    from platform import node  # `status` needs only the time
-
     computer = _UNSAFE_CHARACTERS.sub("-", node()).strip("-") or "computer"
     home_hash = crc32(os.fsencode(default_vault_directory()) + read_identity()) & 0xFFFF
     return computer, f"{home_hash:04x}"

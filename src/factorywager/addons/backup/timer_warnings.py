@@ -12,6 +12,7 @@ from factorywager.model.home import data_home
 from factorywager.model.settings import HOME
 from factorywager.records.last_backup import find_last_backup
 from factorywager.system.timers import hash_timer_name
+lazy from factorywager.system.installed_timers import find_backup_timers
 
 from . import local_backups
 
@@ -30,8 +31,6 @@ def record_activity(folder: str, store: str) -> None:
 
 def find_timer_warnings(now: datetime) -> Flow[list[str]]:
     """Return a sentence with advice for each backup timer that is overdue, outdated or unreadable."""
-    from factorywager.system.installed_timers import find_backup_timers
-
     warnings = []
     for timer in (yield from find_backup_timers()):
         if isinstance(timer, Path):

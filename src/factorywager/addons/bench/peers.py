@@ -9,6 +9,8 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
+lazy from dotenv import dotenv_values
+
 from factorywager.system.processes import IMPORT_PATH, python_argv
 
 from .launcher import Launcher
@@ -56,8 +58,6 @@ class EnvironmentPeers:
         return [time_per_read(lambda: [environ[name] for name in variables], len(variables)) for _ in range(count)]
 
     def _dotenv(self, count: int) -> list[float]:
-        from dotenv import dotenv_values
-
         return time_calls(lambda: dotenv_values(self._file), count)
 
 

@@ -17,6 +17,7 @@ from contextlib import contextmanager
 from functools import cached_property
 from ipaddress import ip_address
 from typing import Final
+lazy import tempfile
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -145,8 +146,6 @@ def _temporary_file(data: bytes) -> Iterator[str]:
             file.flush()
             yield f"/proc/self/fd/{file.fileno()}"
     else:
-        import tempfile
-
         # Windows cannot reopen a delete-on-close file, or delete a file that a virus scanner has open.
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             path = os.path.join(folder, "certificate")

@@ -14,6 +14,7 @@ from factorywager.project.manifest.requests import parse_host
 from .credential import BrokerCredential
 from .http.exchange import Headers
 from .rejection import Rejection
+lazy from .placeholders.placeholder import make_placeholder
 
 # https://distribution.github.io/distribution/spec/auth/token/
 _REALM: Final = re.compile(rb'Bearer .*?\brealm="https://([^/"?#]+)', re.IGNORECASE)
@@ -43,8 +44,6 @@ class HelperLogins:
             raise Rejection(400, f"invalid credentials from the credential helper{reason}") from None
         before = self._known.get((name, server))
         if before is None:
-            from .placeholders.placeholder import make_placeholder  # loads all forms of tokens
-
             mark = make_placeholder(server, value=value.decode(errors="replace"))
             before = BrokerCredential(name, mark, None, [rule], is_login=True)
         self._known[name, server] = before._replace(value=value)

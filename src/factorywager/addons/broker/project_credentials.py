@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from factorywager.errors import FactoryWagerError
 from factorywager.model.home import state_directory
@@ -16,10 +16,8 @@ from factorywager.project.manifest.requests import AllowedRequest
 
 from .credential import BrokerCredential
 from .hosts import HostPolicy, is_allowed, is_listed, list_allowed_hosts
-
-if TYPE_CHECKING:
-    from .blocked_hosts import BlockedHosts
-    from .project_reader import ProjectReader
+lazy from .blocked_hosts import BlockedHosts
+lazy from .project_reader import ProjectReader
 
 # Seconds: a program may repeat a request that no rule allows, and the store need not be asked each time.
 _MIN_READ_INTERVAL: Final = 2.0
@@ -176,8 +174,6 @@ class ProjectCredentials(HostPolicy):
             self._open_blocked().report_closed_ports(ports)
 
     def _open_blocked(self) -> BlockedHosts:
-        from .blocked_hosts import BlockedHosts
-
         with self._blocked_lock:
             self._blocked = self._blocked or BlockedHosts(self._handover["root"], self._report, self._is_allowed)
             return self._blocked
@@ -199,8 +195,6 @@ class ProjectCredentials(HostPolicy):
     @cached_property
     def _reader(self) -> ProjectReader:
         """Made when it is first needed, so that the command need not wait for its imports."""
-        from .project_reader import ProjectReader
-
         return ProjectReader(self._handover)
 
     def _get_rules(self, name: str) -> Sequence[AllowedRequest]:

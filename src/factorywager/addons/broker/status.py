@@ -15,12 +15,12 @@ from factorywager.errors import FactoryWagerError
 from factorywager.running.broker_status import STATUS_TARGET
 
 from .proxy import Broker
+lazy from .project_reader import ProjectReader
 
 if TYPE_CHECKING:
     from .http.exchange import ClientRequest
     from .http.forwarding import HttpPeer
     from .injector import CredentialInjector
-    from .project_reader import ProjectReader
 
 
 class ReportingBroker(Broker):
@@ -39,8 +39,6 @@ class ReportingBroker(Broker):
         return await client.stream.write(b"HTTP/1.1 200 OK\r\n\r\n" + body)
 
     def _build_status(self) -> dict[str, Any]:
-        from .project_reader import ProjectReader
-
         credentials = {credential.name: credential for credential in self._credentials.reload()}
         stored = {name: True for name, credential in credentials.items() if credential.value is not None}
         with closing(ProjectReader(self.handover)) as reader:

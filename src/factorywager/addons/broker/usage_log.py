@@ -10,6 +10,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress
 from typing import Final, Literal, NamedTuple
+lazy from hashlib import sha256
 
 from factorywager.detection.tokens import identify_token
 from factorywager.errors import FactoryWagerError
@@ -55,8 +56,6 @@ class RuleUsageLog:
     """
 
     def __init__(self, root: str, environment: Mapping[str, str] = os.environ) -> None:
-        from hashlib import sha256
-
         state = state_directory(environment)
         name = sha256(os.fsencode(root)).hexdigest()[:32]
         self._path = state and os.path.join(state, "uses", f"{name}.log")

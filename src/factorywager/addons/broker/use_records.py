@@ -12,6 +12,7 @@ from factorywager.middleware.audit.format.record import draft_record
 from factorywager.model import Ref
 from factorywager.model.home import default_vault_directory
 from factorywager.model.plurals import format_count
+lazy from factorywager.middleware.audit.recorder import get_active_log
 
 if TYPE_CHECKING:
     from factorywager.middleware.audit.log import AuditLog
@@ -57,6 +58,4 @@ def _open_audit_log() -> AuditLog | None:
     directory = f"{default_vault_directory()}{os.sep}audit"
     if not os.path.exists(f"{directory}{os.sep}state"):
         return None
-    from factorywager.middleware.audit.recorder import get_active_log
-
     return get_active_log(directory)

@@ -3,6 +3,8 @@
 import os
 from typing import TYPE_CHECKING, Final
 
+lazy from .placeholders.inert import make_inert_placeholder
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
@@ -24,8 +26,6 @@ def make_inert_values(resolver: Resolver, names: Iterable[str], command: Sequenc
     for name in names:
         if name in logins or not _is_needed(resolver, name):
             continue
-        from .placeholders.inert import make_inert_placeholder
-
         if text := make_inert_placeholder(resolver.manifest.declarations[name], _find_sample(resolver, name)):
             values[name] = text
     return values

@@ -8,14 +8,14 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable
 from hashlib import pbkdf2_hmac, sha1, sha256, sha512
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
+
+lazy from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from factorywager.detection.login import encode_password
 from factorywager.errors import PlatformError, UnavailableError
 from factorywager.system.database_tls.policy import UnverifiedServerError
-
-if TYPE_CHECKING:
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+lazy from factorywager.model.installation import format_extra_hint
 
 NATIVE: Final = "mysql_native_password"
 
@@ -121,8 +121,6 @@ def _nacl() -> Any:
     try:
         from nacl import bindings
     except ImportError:
-        from factorywager.model.installation import format_extra_hint
-
         raise UnavailableError(
             "MariaDB's ed25519 authentication requires the PyNaCl package", hint=format_extra_hint("mariadb")
         ) from None
@@ -147,8 +145,6 @@ def _hash_parsec(password: str, template: str) -> str:
 
 
 def _parsec_key(password: str, salt: bytes, work: int) -> Ed25519PrivateKey:
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-
     return Ed25519PrivateKey.from_private_bytes(
         pbkdf2_hmac("sha512", encode_password(password), salt, 1024 << work, 32)
     )

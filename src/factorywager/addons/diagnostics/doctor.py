@@ -8,6 +8,9 @@ import warnings
 from collections.abc import Iterable
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
+lazy import datetime
+lazy import platform
+lazy import socket
 
 from factorywager.detection.login import strip_login
 from factorywager.errors import FactoryWagerError, FallbackWarning, PlatformError
@@ -29,8 +32,14 @@ from factorywager.stores.host_environment import detect_host_environments
 from factorywager.stores.provider import AUTO, is_supported, is_system_keyring
 from factorywager.stores.registry import PROVIDERS, Registry, list_other_local_stores, open_provider
 from factorywager.stores.store import Store, Terms
+lazy from factorywager.addons.integrations.helpers.failures import read_recent_failures
+lazy from factorywager.addons.integrations.setup.states import find_integration_problems, list_integration_states
+lazy from factorywager.cli.vault import repairing
+lazy from factorywager.migration.leftover_drafts import list_remaining_drafts
+lazy from factorywager.migration.migrations import Migrator
 
 from .powershell import check_powershell
+lazy from . import file_checks
 
 if TYPE_CHECKING:
     from factorywager.middleware.offline import OfflineMiddleware
@@ -94,10 +103,6 @@ def examine(
         sections["auto"] += yield from _check_other_stores(operations, settings, registry)
     if operations.offline is not None:
         sections["offline"] = yield from _check_offline_cache(operations, operations.offline)
-    from factorywager.cli.vault import repairing
-
-    from . import file_checks
-
     sections["records"] = yield from repairing.examine(operations, settings, registry)
     sections["files"] = yield from file_checks.examine(operations, settings, registry)
     if failure is None:
@@ -120,8 +125,6 @@ def select_concerns(report: DoctorReport) -> dict[str, list[Diagnosis]]:
 
 def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> Flow[list[Diagnosis]]:
     """Check the offline copy that is used when the selected store is unreachable."""
-    from datetime import UTC, datetime
-
     terms = operations.terms()
     try:
         copy = offline.get_cache((yield from operations.serving(terms)), terms)
@@ -133,7 +136,7 @@ def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> 
         return [Diagnosis("problem", "copy", error.message, error.hint)]
     if not entries:
         return [Diagnosis("ok", "copy", "empty; no secrets have been read yet")]
-    read = f"{entries} cached, last updated {datetime.fromtimestamp(latest, UTC):%Y-%m-%d %H:%M} UTC"
+    read = f"{entries} cached, last updated {datetime.datetime.fromtimestamp(latest, datetime.UTC):%Y-%m-%d %H:%M} UTC"
     return [
         Diagnosis(
             "ok", "copy", f"{read}; each secret is usable for {offline.seconds:g} s; encrypted in {copy.directory}"
@@ -143,9 +146,6 @@ def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> 
 
 def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
     """Check the migrations; an interrupted one may have left plaintext values beside its files."""
-    from factorywager.migration.leftover_drafts import list_remaining_drafts
-    from factorywager.migration.migrations import Migrator
-
     migrations = Migrator(operations, lambda _: operations, 0)
     try:
         journals = yield from migrations.list_journals()
@@ -174,8 +174,6 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
 
 def _check_integrations() -> Flow[list[Diagnosis]]:
     """Check that the tools configured to use our helpers can start them."""
-    from factorywager.addons.integrations.setup.states import list_integration_states
-
     try:
         integrations = [state for state in list_integration_states() if state.integrated]
     except FactoryWagerError as error:
@@ -187,8 +185,6 @@ def _check_integrations() -> Flow[list[Diagnosis]]:
 
 
 def _check_integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosis]]:
-    from factorywager.addons.integrations.setup.states import find_integration_problems
-
     if not startable:
         hint = f"install factorywager for this user, or run `fw integrate {tool} --undo` to remove the integration"
         return [Diagnosis("problem", tool, f"{path} refers to a credential helper that is not on PATH", hint)]
@@ -203,15 +199,11 @@ def _check_integration(tool: str, path: str, *, startable: bool) -> Flow[list[Di
 
 def _check_helpers() -> list[Diagnosis]:
     """The last failures of helpers, which most tools report as something else."""
-    from datetime import UTC, datetime
-
-    from factorywager.addons.integrations.helpers.failures import read_recent_failures
-
     return [
         Diagnosis(
             "note",
             f"{failure.tool} {failure.place}".strip(),
-            f"the credential helper failed on {datetime.fromtimestamp(failure.time, UTC):%Y-%m-%d %H:%M} UTC "
+            f"the credential helper failed on {datetime.datetime.fromtimestamp(failure.time, datetime.UTC):%Y-%m-%d %H:%M} UTC "
             f"with {failure.code}",
             "look up the error code in docs/reference/errors.md",
         )
@@ -298,8 +290,6 @@ def list_setting_origins(settings: Settings) -> list[SettingOrigin]:
 
 
 def _check_system(operations: Operations) -> list[Diagnosis]:
-    import platform
-
     probe = LockedBuffer(1)
     locked = probe.locked
     probe.wipe()
@@ -324,8 +314,6 @@ def _check_system(operations: Operations) -> list[Diagnosis]:
 
 def _check_daemon() -> Diagnosis:
     """Whether the daemon listens in this session; a killed one leaves its socket behind."""
-    import socket
-
     with suppress(KeyError, OSError):
         for entry in list(os.scandir(f"{os.environ['XDG_RUNTIME_DIR']}/factorywager")):
             if sys.platform == "linux" and entry.name.startswith("ready-"):

@@ -16,6 +16,8 @@ from factorywager.project.ownership import claims
 from factorywager.stores.abilities import Diagnosis
 from factorywager.stores.registry import PROVIDERS, Registry, open_provider
 from factorywager.stores.team.storage import find
+lazy from factorywager.project.manifest_search import ManifestSearch
+lazy from factorywager.stores.command.provider import load_command_providers
 
 if TYPE_CHECKING:
     from factorywager.model.settings import Settings
@@ -89,8 +91,6 @@ def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosi
 
 
 def _check_manifest() -> Flow[list[Diagnosis]]:
-    from factorywager.project.manifest_search import ManifestSearch
-
     yield from ()
     try:
         files = ManifestSearch(resolve_start_directory(None), os.environ)
@@ -101,8 +101,6 @@ def _check_manifest() -> Flow[list[Diagnosis]]:
 
 
 def _check_stores_file() -> Flow[list[Diagnosis]]:
-    from factorywager.stores.command.provider import load_command_providers
-
     yield from ()
     return (
         [Diagnosis("ok", "stores.toml", f"defines {', '.join(providers)}")]

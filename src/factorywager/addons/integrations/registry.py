@@ -3,6 +3,8 @@
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, cast
 
+lazy from .setup.agents import AgentIntegration
+
 if TYPE_CHECKING:
     from .interfaces import Integrable, Tool
 
@@ -18,7 +20,5 @@ def helper(name: str) -> Tool:
 def integration(name: str) -> Integrable:
     """The module that sets a tool up, or the agent."""
     if name in AGENTS:
-        from .setup.agents import AgentIntegration
-
         return AgentIntegration(name)
     return cast("Integrable", import_module(f".setup.{name}", __package__))

@@ -11,6 +11,9 @@ from urllib.parse import urlsplit
 from factorywager.detection.login import strip_login
 from factorywager.errors import AccessDeniedError
 from factorywager.model.settings import BROKER
+lazy from factorywager.project.manifest.compiled import Manifest
+lazy from factorywager.running.broker_client import parse_server
+lazy from factorywager.running.broker_status import fetch_status
 
 
 def find_placeholder(places: Sequence[str], source: str = "") -> str:
@@ -24,10 +27,6 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
         AccessDeniedError: no secret has a rule for the server.
         UnavailableError: the broker does not respond.
     """
-    from factorywager.project.manifest.compiled import Manifest
-    from factorywager.running.broker_client import parse_server
-    from factorywager.running.broker_status import fetch_status
-
     server = parse_server(places[0])
     host, _, port = server.partition(":")
     path = urlsplit(places[0]).path if "://" in places[0] else ""

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from socket import gethostname
 from typing import Any, Final
+lazy from getpass import getuser
 
 from factorywager.errors import (
     AccessDeniedError,
@@ -29,6 +30,7 @@ from factorywager.stores.aws.responses import EXPIRED_SESSION_ERRORS
 from factorywager.stores.aws.stored_key import parse_stored_key
 from factorywager.stores.rest import RestResponse
 from factorywager.stores.store import Terms
+lazy from factorywager.stores.aws.mfa import ask_code, explain_rejected_code
 
 from .lease import ExpiringLeaseIssuer, LeaseGrant
 
@@ -179,8 +181,6 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
         serial = access.mfa_serial
         if serial is None:
             return (yield from self._send(access, request, terms))
-        from factorywager.stores.aws.mfa import ask_code, explain_rejected_code
-
         try:
             code = yield Work(lambda: ask_code(serial, terms), terms.deadline)
         except InteractionNotAllowedError as error:
@@ -265,8 +265,6 @@ def _get_session_name(environment: Mapping[str, str]) -> str:
     configured = environment.get("AWS_ROLE_SESSION_NAME")
     if configured:
         return configured
-    from getpass import getuser
-
     try:
         user = getuser()
     except KeyError, OSError:  # in a container, for example

@@ -11,8 +11,14 @@ from base64 import b64decode, urlsafe_b64encode
 from collections.abc import Mapping
 from datetime import datetime
 from json import dumps, loads
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlsplit
+
+lazy from cryptography.exceptions import UnsupportedAlgorithm
+lazy from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
+lazy from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
+lazy from cryptography.hazmat.primitives.hashes import SHA256
+lazy from cryptography.hazmat.primitives.serialization import load_der_private_key
 
 from factorywager.errors import (
     AccessDeniedError,
@@ -37,9 +43,6 @@ from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
 from factorywager.system.http_message import Headers
 
 from .lease import ExpiringLeaseIssuer, LeaseGrant
-
-if TYPE_CHECKING:
-    from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 
 _TOKEN_LIFETIME: Final = 3600  # seconds of every token
 # Seconds until all of GitHub knows a new token (github.com/octokit/auth-app.js).
@@ -311,10 +314,6 @@ def load_private_key(saved: Secret) -> RSAPrivateKey:
     Raises:
         ArgumentValueError: the value is not an RSA private key in PEM format.
     """
-    from cryptography.exceptions import UnsupportedAlgorithm
-    from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
-    from cryptography.hazmat.primitives.serialization import load_der_private_key
-
     with saved.bytes as view:
         match = _KEY.search(bytes(view).decode("utf-8", "replace"))
     try:
@@ -335,9 +334,6 @@ def create_app_jwt(app: str, key: RSAPrivateKey, now: float) -> str:
 
     It begins a minute ago, because clocks differ, and ends within the ten minutes that GitHub allows.
     """
-    from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
-    from cryptography.hazmat.primitives.hashes import SHA256
-
     claims = {"iat": int(now) - 60, "exp": int(now) + 540, "iss": app}
     text = b".".join(_encode_base64url(dumps(part).encode()) for part in ({"alg": "RS256", "typ": "JWT"}, claims))
     return b".".join((text, _encode_base64url(key.sign(text, PKCS1v15(), SHA256())))).decode()

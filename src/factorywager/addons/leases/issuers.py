@@ -5,6 +5,13 @@ from collections.abc import Mapping
 from factorywager.project.sources.lease_record import AuthLookup, LeaseRecord
 
 from .lease import LeaseIssuer
+lazy from .aws import AwsLeaseIssuer
+lazy from .azure import AzureLeaseIssuer
+lazy from .command import CommandLeaseIssuer
+lazy from .github import GitHubLeaseIssuer
+lazy from .google import GoogleLeaseIssuer
+lazy from .kubernetes import KubernetesLeaseIssuer
+lazy from .openbao import OpenBaoLeaseIssuer
 
 
 def create_lease_issuer(
@@ -18,29 +25,15 @@ def create_lease_issuer(
     """
     match lease.kind:
         case "openbao":
-            from .openbao import OpenBaoLeaseIssuer
-
             return OpenBaoLeaseIssuer(lease.means, environment)
         case "aws":
-            from .aws import AwsLeaseIssuer
-
             return AwsLeaseIssuer(lease.means, environment, auth)
         case "azure":
-            from .azure import AzureLeaseIssuer
-
             return AzureLeaseIssuer(lease.means, environment)
         case "github":
-            from .github import GitHubLeaseIssuer
-
             return GitHubLeaseIssuer(lease.means, environment, auth)
         case "google":
-            from .google import GoogleLeaseIssuer
-
             return GoogleLeaseIssuer(lease.means, environment)
         case "kubernetes":
-            from .kubernetes import KubernetesLeaseIssuer
-
             return KubernetesLeaseIssuer(lease.means, environment)
-    from .command import CommandLeaseIssuer
-
     return CommandLeaseIssuer(lease.means, environment)

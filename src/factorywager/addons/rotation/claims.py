@@ -7,6 +7,7 @@ others would notice: a machine whose claim was taken over, because it seemed to 
 
 import json
 from typing import TYPE_CHECKING, Any, Final
+lazy from platform import node
 
 from factorywager.errors import ConflictError, UnavailableError
 from factorywager.flow import Flow
@@ -108,8 +109,6 @@ class RotationClaims:
         return self._writer.fingerprints.compute("claim", b"")
 
     def _build_claim(self) -> Secret:
-        from platform import node
-
         return Secret(
             json.dumps(
                 {

@@ -8,8 +8,18 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from factorywager.errors import CanceledError, ConflictError, FactoryWagerError, UnavailableError
 from factorywager.model import __version__
 from factorywager.records.pushes import UNKNOWN, PushRecords
+lazy from factorywager.project.deployment.pushed_copies import (
+    format_forget_command,
+    locate_records,
+    needs_naming,
+    open_target_resolver,
+)
+lazy from factorywager.project.hints import HintBuilder, format_project_command
+lazy from factorywager.project.project import load_project
+lazy from factorywager.project.resolver import Resolver
 
 from .copies import Copies, find_password_copies
+lazy from .deployed_values import advise_skipped, find_deployed_values
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -18,7 +28,6 @@ if TYPE_CHECKING:
     from factorywager.model import Ref, Secret
     from factorywager.model.settings import Settings
     from factorywager.operations import Operations
-    from factorywager.project.resolver import Resolver
     from factorywager.records.pushes import PushRecord
 
     from .deployed_values import DeployedValue
@@ -110,8 +119,6 @@ class HostGuard:
     def _search_store(
         self, operations: Operations, store: str, settings: Settings, revocation: Revocation
     ) -> Flow[list[AffectedHost]]:
-        from factorywager.project.deployment.pushed_copies import locate_records
-
         service = revocation.refs[0].service
         owners = set(accumulate(service.split("/"), "{}/{}".format))  # a profile's and an app's are below the root's
         local: list[PushRecord] = []  # checked in this checkout, since the one that pushed may be gone
@@ -157,9 +164,6 @@ def join_labels(hosts: Sequence[AffectedHost]) -> str:
 
 
 def _open_resolver(operations: Operations, settings: Settings, directory: str | None) -> Resolver:
-    from factorywager.project.project import load_project
-    from factorywager.project.resolver import Resolver
-
     project = load_project(directory, (), os.environ, __version__)
     return Resolver(project, operations, environment=os.environ, settings=settings)
 
@@ -167,11 +171,6 @@ def _open_resolver(operations: Operations, settings: Settings, directory: str | 
 def _check_target(
     resolver: Resolver, record: PushRecord, revocation: Revocation, copies: Copies
 ) -> Flow[list[AffectedHost]]:
-    from factorywager.project.deployment.pushed_copies import open_target_resolver
-    from factorywager.project.hints import HintBuilder
-
-    from .deployed_values import find_deployed_values
-
     with closing(open_target_resolver(resolver, record)) as target:
         refs = {*revocation.refs, *copies.stale, *copies.updated}
         deployed = yield from find_deployed_values(target, record, refs, revocation.old_values)
@@ -192,11 +191,6 @@ def _check_target(
 
 def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[DeployedValue]) -> Iterator[str]:
     """Yield a clause for each way in which these variables get their new values."""
-    from factorywager.project.deployment.pushed_copies import format_forget_command, needs_naming
-    from factorywager.project.hints import format_project_command
-
-    from .deployed_values import advise_skipped
-
     skipped = []
     sendable = []
     unsendable = []

@@ -27,6 +27,7 @@ from factorywager.matching.logins import contains_secret
 from factorywager.matching.parts import SecretParts, find_secret_parts
 from factorywager.model import Ref, Secret
 from factorywager.stores.provider import is_user_store
+lazy from factorywager.system.http import HttpClient, HttpRequest
 
 from .copies import read_text_values
 from .embedded_secret import select_innermost
@@ -289,8 +290,6 @@ def _accepts(operations: Operations, base_url: str, check: RevocationRequest) ->
 
 
 def _send(operations: Operations, base_url: str, call: RevocationRequest) -> Flow[HttpResponse]:
-    from factorywager.system.http import HttpClient, HttpRequest
-
     client, deadline = HttpClient(), Deadline(operations.timeout)
     try:
         reply: HttpResponse = yield HttpRequest(

@@ -20,6 +20,8 @@ from factorywager.project.deployment.pushed_copies import describe_record, locat
 from factorywager.project.team.checkout import find_exposed_entries, find_exposed_values, find_replaced_values
 from factorywager.project.team.copies import TeamCopies, find_exposed_in_store, read_entries, wipe_entries
 from factorywager.records import keys
+lazy from factorywager.migration.checkout import find_checkout
+lazy from factorywager.migration.write_back import read_dotenvs, read_line_entries
 
 from .copies import strip_profile
 from .deployed_values import guess_entries
@@ -105,9 +107,6 @@ class StrayValues:
 
     def _find_lines(self, resolver: Resolver, listed: Collection[Ref]) -> Flow[dict[Ref, str]]:
         """Find the exposed values that are in plaintext, as after `import --undo`. No rotation changes a line."""
-        from factorywager.migration.checkout import find_checkout
-        from factorywager.migration.write_back import read_dotenvs, read_line_entries
-
         advice = {}
         for file in read_dotenvs(find_checkout(resolver.project.directory), (), {}):
             with suppress(CorruptError):  # `fw check` reports it

@@ -26,11 +26,12 @@ from .network import mount_network_files, summarize_network
 from .private_network import PrivateNetwork
 from .system import list_system_mounts
 from .view import ToolView
+lazy from .git.config import format_paths
+lazy from .project import Workspace
 
 if TYPE_CHECKING:
     from factorywager.project.project import Project
 
-    from .project import Workspace
     from .storage import SandboxStorage
 
 # Not the caller's PATH: an earlier contained command may have left a program of this name there.
@@ -99,9 +100,6 @@ class Sandbox:
         Raises:
             ArgumentValueError: the command would see too much, or could replace a file that it must not change.
         """
-        from .git.config import format_paths
-        from .project import Workspace  # a run without a sandbox imports this package for `manifests`
-
         home = os.path.realpath(user_home() or "/")
         if is_within(home, project.root):
             raise ArgumentValueError(

@@ -6,6 +6,12 @@ variable holds a placeholder in the sandbox.  A proxy setting would take precede
 
 import re
 from typing import Any, Final
+lazy import tomllib
+lazy from xml.etree import ElementTree
+
+lazy from factorywager.detection.tokens import identify_token
+lazy from factorywager.formats.classification import find_suspicion
+lazy from factorywager.formats.structured.toml_writing import write_document
 
 _SECRET_KEY: Final = re.compile(
     r"(?i)(?:token|passw(?:or)?d|passphrase|secret|(?<![-a-z])auth|authident|authorization|credentials?|key|otp)$"
@@ -25,10 +31,6 @@ def redact_settings(name: str, text: str) -> str:
     """Return the text of a settings file without its secrets; nothing if it cannot be parsed."""
     try:
         if name.endswith((".toml", "cargo/config")):
-            import tomllib
-
-            from factorywager.formats.structured.toml_writing import write_document
-
             return write_document(_redact_value("", tomllib.loads(text)))
         return _redact_maven(text) if name.endswith(".xml") else _redact_lines(text)
     except ValueError, SyntaxError:
@@ -42,16 +44,12 @@ def redact_requirements(text: str) -> str:
 
 def has_secret(script: str) -> bool:
     """Whether a script seems to contain a credential."""
-    from factorywager.detection.tokens import identify_token
-
     if identify_token(script) is not None or re.search(r"://[^\s/:@$]+:[^\s/@${]+@", script):
         return True
     return any(_SECRET_KEY.search(key) and _is_suspect(key, value) for key, value in _ASSIGNMENT.findall(script))
 
 
 def _is_suspect(key: str, value: str) -> bool:
-    from factorywager.formats.classification import find_suspicion
-
     return find_suspicion(key, value) is not None
 
 
@@ -109,8 +107,6 @@ def _redact_value(key: str, value: Any) -> Any:
 
 
 def _redact_maven(text: str) -> str:
-    from xml.etree import ElementTree
-
     root = ElementTree.fromstring(text)  # noqa: S314 - the user's own file
     for parent in [*root.iter()]:
         parent.tag, parent.attrib = parent.tag.rpartition("}")[2], {}

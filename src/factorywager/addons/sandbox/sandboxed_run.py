@@ -20,8 +20,17 @@ from factorywager.running.child_environment import ChildEnvironment
 from factorywager.running.plan import CommandInput, RunPlan
 from factorywager.running.references import find_references, resolve_references
 from factorywager.running.run_notes import is_started_at_terminal
+lazy from factorywager.addons.integrations.helpers.lookup import look_up
+lazy from factorywager.addons.integrations.passwords import Passwords
+lazy from factorywager.model.credential_request import CredentialRequest
+lazy from factorywager.model.installation import format_extra_hint
+lazy from factorywager.project.trust import Trust
 
 from . import Sandbox
+lazy from .installs.differences import LIMITS_DOC
+lazy from .installs.installation import find_install_target
+lazy from .installs.registries import Registries, StoredLogins
+lazy from .installs.sandbox import InstallSandbox
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -52,8 +61,6 @@ class SandboxedRun(BrokeredRun):
                 hint=f"run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
         if PathFinder.find_spec("h11") is None:
-            from factorywager.model.installation import format_extra_hint
-
             raise PlatformError("--sandbox requires the `broker` extra", hint=format_extra_hint("broker"))
         self._session, self._options = session, options
         sender, receiver = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
@@ -71,10 +78,6 @@ class SandboxedRun(BrokeredRun):
 
     def build_plan(self, resources: RunResources) -> RunPlan:
         """Prepare the sandbox and the broker."""
-        from .installs.installation import find_install_target
-        from .installs.registries import Registries, StoredLogins
-        from .installs.sandbox import InstallSandbox
-
         options, home = self._options, os.path.normpath(user_home() or "/")
         installation = find_install_target(
             options.command, os.environ, resolve_start_directory(None), os.path.realpath(home)
@@ -116,8 +119,6 @@ class SandboxedRun(BrokeredRun):
     def finish(self, status: int = 0) -> None:
         super().finish(status)
         if (code := os.waitstatus_to_exitcode(status)) > 0 and code != _INTERRUPTED:
-            from .installs.differences import LIMITS_DOC
-
             self._session.output.note(f"The command failed in the sandbox; see {LIMITS_DOC}")
 
     def _list_hosts(self) -> Sequence[str]:
@@ -131,8 +132,6 @@ class SandboxedRun(BrokeredRun):
             return ()
         if not (hosts := project.manifest.agents.get("hosts", ())):
             return ()
-        from factorywager.project.trust import Trust
-
         return [*hosts] if Trust().is_allowed(project) else ()
 
 
@@ -165,9 +164,6 @@ class _RegistryCredentials:
         return os.fsdecode(values[name]) if values else None
 
     def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
-        from factorywager.addons.integrations.helpers.lookup import look_up
-        from factorywager.model.credential_request import CredentialRequest
-
         question = CredentialRequest(tool, "get", places, None if tool == "git" else "")
         login = self._read(lambda: look_up(self._session.operations, HELPERS_SERVICE, question))
         if login is None or login.value is None:
@@ -178,8 +174,6 @@ class _RegistryCredentials:
         return login.user, password
 
     def read_password(self, service: str, user: str) -> str | None:
-        from factorywager.addons.integrations.passwords import Passwords
-
         return self._read(lambda: Passwords(self._session.operations).get(service, user))
 
     def _read[T](self, begin: Callable[[], Flow[T]]) -> T | None:

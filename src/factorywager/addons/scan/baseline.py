@@ -5,6 +5,7 @@ Format 1 computes IDs differently (see `legacy_baseline`), and does not record w
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
+lazy from json import dumps, loads
 
 from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError
 from factorywager.flow import Deadline, Flow, Work
@@ -15,11 +16,11 @@ from factorywager.system.files.writing import check_can_write, write_atomically
 
 from .document import finding_document
 from .identity import is_keyless
+lazy from .legacy_baseline import LegacyFindings
 
 if TYPE_CHECKING:
     from factorywager.records.fingerprints import Fingerprints
 
-    from .legacy_baseline import LegacyFindings
     from .scan import ScanReport
 
 FORMAT: Final = StoredFormat("the scan baseline", 2)
@@ -89,16 +90,12 @@ def read(path: str) -> Flow[Baseline]:
         CorruptError: the file is something else.
         UnavailableError: a later version made the baseline.
     """
-    from json import loads
-
     deadline = Deadline(_TIMEOUT)
     raw = (yield from read_user_file_flow(path, _BASELINE, deadline)).raw
     try:
         document = loads(raw)
         number = document.get("format", _IMPLIED_FORMAT if "fingerprint_key" in document else None)
         if FORMAT._replace(what=describe_path(path)).check_version(number) == 1:
-            from .legacy_baseline import LegacyFindings
-
             return Baseline(path, frozenset(), None, LegacyFindings(document["found"]))
         key_id = document["fingerprint_key"]
         if key_id is not None and not isinstance(key_id, str):
@@ -116,8 +113,6 @@ def write(path: str, report: ScanReport) -> Flow[None]:
     Raises:
         AccessDeniedError, StorageFullError, PlatformError: the file cannot be written.
     """
-    from json import dumps
-
     findings = [finding._replace(exposure=None) for finding in report.findings]
     accepted = sorted(map(finding_document, findings), key=lambda finding: (finding["id"], finding["offset"]))
     text = dumps({"format": FORMAT.number, "fingerprint_key": report.key_id, "found": accepted}, indent=2) + "\n"

@@ -4,6 +4,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
+lazy from hashlib import sha256
 
 from factorywager.errors import StoreError
 from factorywager.model.paths import identify_path, make_relative_path
@@ -32,8 +33,6 @@ def make_keyless_id(ref: Ref, member: str, modified: datetime, kind: str, where:
     It is made of the time of the entry's last change instead of the value, so it shows nothing about the value, and
     holds until the entry changes.
     """
-    from hashlib import sha256
-
     parts = (*ref, *([member] if member else []), modified.isoformat(), kind, where)
     return _KEYLESS + sha256("\0".join(parts).encode(errors="surrogateescape")).hexdigest()[:SHOWN_DIGITS]
 

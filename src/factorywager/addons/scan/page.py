@@ -9,6 +9,8 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
+lazy from html import escape
+lazy from json import dumps
 
 from factorywager.model.plurals import format_count, join_first
 from factorywager.model.ref import describe_store
@@ -272,9 +274,6 @@ def html(proof: Mapping[str, Any], shown: Callable[[str], str]) -> str:
     Args:
         shown: writes invisible characters, and those that reorder text, as escapes.
     """
-    from html import escape
-    from json import dumps
-
     proved = is_proved(proof)
     classes = {"title": f' class="{"clean" if proved else "found"}"', "seal": ' class="seal"'}
 

@@ -3,6 +3,7 @@
 import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
+lazy from platform import machine, node, release, system
 
 from factorywager.flow import Flow
 from factorywager.flow.progress import OnProgress, ignore_progress
@@ -90,8 +91,6 @@ def _format_time(moment: datetime | None) -> str | None:
 def _build_report(
     store: str, scope: Scope, report: ScanReport, version: str, replaced: Sequence[Mapping[str, Any]]
 ) -> dict[str, Any]:
-    from platform import machine, node, release, system
-
     scanned = build_document(report)
     places = scope.places - {place for place in ("process", "journal") if not report.searched.get(place)}
     return {

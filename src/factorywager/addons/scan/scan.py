@@ -18,6 +18,7 @@ from factorywager.project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
 from factorywager.records import keys
 from factorywager.records.fingerprints import SHOWN_DIGITS, Fingerprints
 from factorywager.system.files.reading import STDIN
+lazy from factorywager.matching.detector import SecretDetector
 
 from .archives import ArchiveSearch
 from .baseline import Baseline
@@ -40,7 +41,6 @@ from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SearchValues, Sk
 from .unpacking import UnpackLimits
 
 if TYPE_CHECKING:
-    from factorywager.matching.detector import SecretDetector
     from factorywager.operations import Operations
 
 # Places that need no path.
@@ -320,8 +320,6 @@ def _search(
 
 
 def _detector() -> SecretDetector:
-    from factorywager.matching.detector import SecretDetector  # its expressions are for this search only
-
     return SecretDetector()
 
 

@@ -12,6 +12,7 @@ from factorywager.matching.copies import UNKNOWN, Hit
 from factorywager.matching.forms import KEY_LINE_KIND
 from factorywager.model.paths import identify_path
 from factorywager.records.fingerprints import SHOWN_DIGITS
+lazy from factorywager.detection.private_keys import MAX_KEY_SIZE, inspect_key
 
 from .finding import MAX_LISTED, Finding, Findings, HitLocation, ScanTarget
 from .identity import CanonicalPaths, make_keyless_id
@@ -251,8 +252,6 @@ class Scanner:
     def _inspect_key(self, hit: Hit) -> DetectedKey | None:
         if not hit.is_unknown or hit.kind not in ("private key", "PuTTY private key"):
             return None
-        from factorywager.detection.private_keys import MAX_KEY_SIZE, inspect_key
-
         return inspect_key(self._view[hit.begin : min(hit.begin + MAX_KEY_SIZE, self.window.filled)].tobytes(), 0)
 
     def _was_accepted(self, earlier: LegacyFindings, hit: Hit, where: str) -> bool:

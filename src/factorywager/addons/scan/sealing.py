@@ -16,6 +16,7 @@ import hmac
 import re
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
+lazy from json import dumps, loads
 
 from factorywager.errors import AuthenticationError, CorruptError, NotFoundError
 from factorywager.flow import Deadline, Flow
@@ -26,6 +27,8 @@ from factorywager.records import keys, signing
 from factorywager.records.fingerprints import Fingerprints
 from factorywager.system.files.descriptor import FileErrors
 from factorywager.system.files.reading import FileKind, describe_path, read_user_file_flow
+
+lazy from .page import EMBEDDED_REPORT, html, verdict
 
 if TYPE_CHECKING:
     from factorywager.operations import Operations
@@ -97,8 +100,6 @@ def seal_page(operations: Operations, report: Mapping[str, Any], shown: Callable
     Args:
         shown: see `page.html`.
     """
-    from .page import html
-
     page = html(report, shown)
     sealer = yield from keys.get_or_create(operations)
     try:
@@ -224,10 +225,6 @@ def parse_report(raw: bytes, name: str) -> SealedReport:
         CorruptError: they are something else.
         UnavailableError: a later version made the report.
     """
-    from json import loads
-
-    from .page import EMBEDDED_REPORT, verdict
-
     text = _TEXT_SIGNATURE.search(raw)
     if text is not None:
         signed_bytes = raw[: text.start()]
@@ -287,13 +284,9 @@ def _reject_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _canonical(body: Mapping[str, Any]) -> bytes:
-    from json import dumps
-
     return dumps(body, sort_keys=True, separators=(",", ":")).encode()
 
 
 def _format_json(report: Mapping[str, Any]) -> bytes:
     """The report as ``--json`` prints it."""
-    from json import dumps
-
     return dumps(report, indent=2).encode()

@@ -5,6 +5,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
+lazy from hashlib import blake2b
 
 from factorywager.detection.common_words import MAX_ORDINARY_LENGTH, is_common_word
 from factorywager.detection.names import classify_name
@@ -422,8 +423,6 @@ class _ValueSet:
 
     def add(self, stored: StoredValue) -> None:
         """Add a value, or merge its entries into an equal one. A previous version never changes a current value."""
-        from hashlib import blake2b
-
         with stored.value.bytes as view:
             digest = blake2b(view.tobytes().strip(), key=self._key).digest()  # white space around it is not secret
         existing = self._found.setdefault(digest, stored)

@@ -11,6 +11,7 @@ import lzma
 import zlib
 from collections.abc import Callable, Iterator
 from typing import IO, Any, Final, NamedTuple
+lazy from compression import zstd
 
 MAX_IN_MEMORY: Final = 64 << 20  # bytes; a zip is read from its end, so a nested one is held in memory
 
@@ -209,8 +210,6 @@ class ZstdReader(io.RawIOBase):
     """A zstd stream. Damage in any frame raises `EOFError`, and only after the data before it has been read."""
 
     def __init__(self, raw: IO[bytes]) -> None:
-        from compression import zstd
-
         self._error = zstd.ZstdError
         window = _MAX_WINDOW_SIZE.bit_length() - 1
         self._stream = zstd.ZstdFile(raw, options={zstd.DecompressionParameter.window_log_max: window})

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 
 from factorywager.project.team.checkout import find_older_entries
 from factorywager.stores.team.file import STORE
+lazy from factorywager.project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
 
 from .merging import EntryChange, SyncAction, SyncConsent
 from .side import ABSENT
@@ -33,8 +34,6 @@ def find_older_changes(
     # The user's store is the same on every branch, so a secret that only a newer branch declares looks removed here.
     deletions = [change.name for change in changes if _may_delete(change) and change.name not in advice_by_name]
     if project is not None and deletions:
-        from factorywager.project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
-
         yield from warn_of_unchecked_branches(project, deletions)
         advice_by_name |= find_newer_declarations(project, deletions)
     return advice_by_name

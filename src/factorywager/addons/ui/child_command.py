@@ -10,6 +10,7 @@ import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final
+lazy import struct
 
 from factorywager.model.settings import INTERACTIVE
 from factorywager.system.processes import IMPORT_PATH, Command
@@ -119,7 +120,6 @@ def _open_pty() -> tuple[int, int]:
         return os.pipe()
     import fcntl
     import pty
-    import struct
     import termios
 
     ours, theirs = pty.openpty()

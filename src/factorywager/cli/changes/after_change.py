@@ -17,6 +17,13 @@ from factorywager.model.plurals import join_first
 from factorywager.model.settings import Settings
 from factorywager.model.standard_names import variable_for_name
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+lazy from factorywager.cli.project.inherited_links import link_inherited
+lazy from factorywager.project.dotenv.checks.hiding import find_hidden_values
+lazy from factorywager.project.dotenv.grouping import group_warnings
+
+lazy from .app_variables import warn_of_app_values
+lazy from .deleted_values import check_deleted, unlink_undeclared
+lazy from .written_values import check_written
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -70,8 +77,6 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
         deleted = [ref for ref, is_deleted in entries.items() if is_deleted]
         written = [ref for ref, is_deleted in entries.items() if not is_deleted]
         if written and not session.dry_run:
-            from .written_values import check_written
-
             variables = _map_variables(project, written) | _map_unread_variables(session, project, written)
             check_written(session, project, variables, is_named=session.intent.names_secrets)
             _warn_of_apps(session, written)
@@ -79,8 +84,6 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
             if session.intent.runs("undeclared"):
                 _warn_of_undeclared(session, project, set(written) - set(variables.values()))
         if deleted:
-            from .deleted_values import check_deleted, unlink_undeclared
-
             check_deleted(session, project, _map_variables(project, deleted))
             unlink_undeclared(session, project, deleted)
 
@@ -130,8 +133,6 @@ def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
     manifest = naming.find_manifest(session)
     if manifest is None or not manifest.members:
         return
-    from .app_variables import warn_of_app_values
-
     at_root = [ref for ref in refs if ref.service in manifest.services]
     for variable in filter(None, (naming.find_variable(session, ref) for ref in at_root)):
         warn_of_app_values(session, variable)
@@ -141,10 +142,6 @@ def _update_app_lines(session: Session, project: Project, variables: Collection[
     """In a monorepo, link the apps' samples to the shared values, and name the lines that win over those."""
     if not project.manifest.members:
         return
-    from factorywager.cli.project.inherited_links import link_inherited
-    from factorywager.project.dotenv.checks.hiding import find_hidden_values
-    from factorywager.project.dotenv.grouping import group_warnings
-
     with closing(current.create_resolver(session, project)) as resolver:
         for member in resolver.open_imported_members():
             with closing(member):

@@ -13,6 +13,8 @@ from factorywager.model.ref import variable_to_entry_name
 from factorywager.model.settings import Settings
 from factorywager.project.inventory import take_inventory
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+lazy from factorywager.cli.project.unlinking import describe_removal, remove_links
+lazy from factorywager.project.profile_inheritance import excludes_development
 
 from .remaining_values import (
     advise_removal,
@@ -21,6 +23,7 @@ from .remaining_values import (
     make_reported_variables,
     may_supply,
 )
+lazy from .team_changes import find_push_obstacle
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -114,8 +117,6 @@ def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref])
 
 def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
     if layout is not None:
-        from factorywager.cli.project.unlinking import describe_removal, remove_links
-
         if files := remove_links(session, layout, name):
             session.output.note(describe_removal(session, name, files))
 
@@ -135,8 +136,6 @@ def _warn_of_remaining_value(session: Session, project: Project, name: str, plac
     elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
         where, advice = advise_removal(session, place)
         if place.ref and place.operations and place.operations.name == "team":
-            from .team_changes import find_push_obstacle
-
             advice = find_push_obstacle(session, place.ref, in_team=True) or f"{advice} for everybody"
         inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
         session.output.warning(f"{name} still has a value in {where}{inherited}; {advice}")
@@ -158,8 +157,6 @@ def _is_developments(place: ValueLocation) -> bool:
     """Whether it is an entry of the default profile, which the selected deployment does not get."""
     if place.ref is None or not place.is_refused:
         return False
-    from factorywager.project.profile_inheritance import excludes_development
-
     is_default = place.resolver.manifest.find_profile(place.ref.service) == DEFAULT_PROFILE
     return is_default and excludes_development(place.resolver)
 

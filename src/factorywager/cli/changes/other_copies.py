@@ -9,6 +9,10 @@ from factorywager.errors import FactoryWagerError
 from factorywager.model.home import records_directory
 from factorywager.model.settings import Settings
 from factorywager.model.shell import quote_argument
+lazy from factorywager.project.deployment.pushed_copies import describe_old_copies
+
+lazy from .exposed_changes import warn_of_exposed_values
+lazy from .team_changes import get_team_copy_updater
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -26,8 +30,6 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
     compares_team = not session.dry_run or session.intent.runs("team_in_dry_run")
     with suppress(FactoryWagerError):  # the changes themselves have succeeded
         if current.team_manifest(session) is not None and compares_team:
-            from .team_changes import get_team_copy_updater
-
             if (other := get_team_copy_updater(session)) is not None:
                 other.warn_of_changes(changes)
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
@@ -37,8 +39,6 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
     is_exposed = False
     with suppress(FactoryWagerError):  # a user who is no member cannot tell
         if session.intent.chooses_value and current.team_manifest(session) is not None:
-            from .exposed_changes import warn_of_exposed_values
-
             is_exposed = warn_of_exposed_values(session, changes)
     with suppress(FactoryWagerError):
         _report_hosts(session, changes, may_push=not is_exposed)
@@ -68,8 +68,6 @@ def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool], *, 
     if (manifest := current.manifest(session)) is not None and any(
         f"{ref.service}/".startswith(f"{service}/") for _, ref in changes for service in manifest.services
     ):
-        from factorywager.project.deployment.pushed_copies import describe_old_copies
-
         # `current.resolver` would be that of the command's store, also in a view of another one.
         with closing(current.create_resolver(session, current.project(session))) as resolver:
             for text in session.run(describe_old_copies(resolver, may_push=may_push)):

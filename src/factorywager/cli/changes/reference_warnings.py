@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING
 from factorywager.errors import FactoryWagerError, UnavailableError
 from factorywager.model.home import default_vault_directory
 from factorywager.model.paths import identify_path
+lazy from factorywager.cli.project import current
+lazy from factorywager.model.shell import quote_argument
+lazy from factorywager.project.migrated.file_references import find_file_references
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -33,8 +36,6 @@ def warn_of_shared_entries(session: Session, refs: Collection[Ref], excluded: Co
     Args:
         excluded: the files to skip.
     """
-    from factorywager.project.migrated.file_references import find_file_references
-
     with suppress(FactoryWagerError):
         for ref, files in session.run(find_file_references(session.operations, refs)).items():
             others = [file for file in files if file not in excluded]
@@ -46,8 +47,6 @@ def warn_of_shared_entries(session: Session, refs: Collection[Ref], excluded: Co
 
 
 def _warn(session: Session, refs: Collection[Ref], instead: str | None) -> None:
-    from factorywager.project.migrated.file_references import find_file_references
-
     try:
         files_by_ref = session.run(find_file_references(session.operations, refs))
     except FactoryWagerError as error:  # records that cannot be opened do not stop a deletion
@@ -63,8 +62,6 @@ def _warn(session: Session, refs: Collection[Ref], instead: str | None) -> None:
 
 def _advise_restoring(session: Session, file: str) -> str:
     """Before the deletion, the file should get the current value. After it, only the undo data has a value."""
-    from factorywager.model.shell import quote_argument
-
     arguments = f"{quote_argument(file)}{session.store_option}"
     # Without --yes, `delete --all` stops a script too.
     asks = not session.is_confirmed and (session.can_prompt_at_terminal or session.intent.cause == "cleanup")
@@ -76,8 +73,6 @@ def _advise_restoring(session: Session, file: str) -> str:
 
 
 def _is_imported(session: Session, file: str) -> bool:
-    from factorywager.cli.project import current
-
     try:
         manifest = current.manifest(session)
     except FactoryWagerError:  # an invalid manifest does not stop a deletion

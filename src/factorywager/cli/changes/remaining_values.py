@@ -13,6 +13,10 @@ from factorywager.cli.project import current
 from factorywager.errors import FactoryWagerError
 from factorywager.model.paths import format_path
 from factorywager.model.ref import describe_store
+lazy from factorywager.cli.entries.hints import format_entry_command
+lazy from factorywager.project.dotenv.checks.hiding import find_hidden_values
+lazy from factorywager.project.inventory import take_inventory
+lazy from factorywager.project.team.file import list_team_entries
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -40,8 +44,6 @@ def warn_of_hiding_line(session: Session, ref: Ref) -> None:
     project = naming.find_project(session, ref.service)
     if project is None or not project.manifest.dotenvs:
         return
-    from factorywager.project.dotenv.checks.hiding import find_hidden_values
-
     names = [declaration.variable for declaration in naming.list_declarations(session, ref)]
     with suppress(FactoryWagerError), closing(current.create_resolver(session, project)) as resolver:
         for line in session.run(find_hidden_values(resolver, names)):
@@ -53,8 +55,6 @@ def find_used_place(session: Session, name: str) -> ValueLocation | None:
     declaration = naming.find_named_declaration(session, name)
     if declaration is None:
         return None
-    from factorywager.project.inventory import take_inventory
-
     inventory = session.run(take_inventory(current.resolver(session), [declaration.variable], everywhere=False))
     return next((place for place in inventory.places if place.is_used and place.error is None), None)
 
@@ -65,9 +65,6 @@ def is_only_value(session: Session, variable: str, ref: Ref, *, in_team: bool = 
     Args:
         in_team: whether the team's entry of the same name counts as this one.
     """
-    from factorywager.project.inventory import take_inventory
-    from factorywager.project.team.file import list_team_entries
-
     # The inventory omits the restricted profiles of which the user is no member.
     namesakes = [entry for entry in list_team_entries() if entry.name == ref.name] if in_team else []
     if any(entry.service.startswith(f"{ref.service}/") for entry in namesakes):
@@ -118,8 +115,6 @@ def describe_place(session: Session, store: str, ref: Ref) -> str:
 
 
 def _advise_deleting(session: Session, store: str, ref: Ref) -> str:
-    from factorywager.cli.entries.hints import format_entry_command
-
     session.get_cached(make_reported_entries).add((store, ref))
     command = "secret purge" if session.intent.purges else "delete"
     if store == "team" and command == "delete" and session.can_prompt_at_terminal:

@@ -24,6 +24,8 @@ from factorywager.project.team.overrides import forget_choice, has_choice
 from factorywager.stores.team import storage
 from factorywager.stores.team.file import STORE, TEAM_FILE_NAME
 from factorywager.stores.team.profiles import OutsiderError
+lazy from factorywager.cli.entries.hints import may_change_meaning
+lazy from factorywager.project.inventory import take_inventory
 
 from .remaining_values import make_reported_entries
 
@@ -317,8 +319,6 @@ class TeamCopyUpdater:
         self._warn_of_copies(pairs, problems, in_team=False)
 
     def _format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
-        from factorywager.cli.entries.hints import may_change_meaning
-
         return self.copies.format_delete_command(pair, in_team=in_team, is_exact=may_change_meaning(self._session))
 
     def _warn_of_copies(
@@ -412,8 +412,6 @@ def choose_session(session: Session, name: str) -> Session:
     declaration = find_named_declaration(session, name)
     if declaration is None or session.options.store is not None or get_team_copy_updater(session) is None:
         return session
-    from factorywager.project.inventory import take_inventory
-
     resolver = current.resolver(session)
     places = session.run(take_inventory(resolver, [declaration.variable], everywhere=False)).places
     manifest = resolver.manifest

@@ -15,6 +15,12 @@ from factorywager.project.inventory import take_inventory
 from factorywager.project.manifest.conversion import accepts_any_text, is_delivered_as_stored
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.project.resolver import Resolver
+lazy from factorywager.cli.project.linking import link_variables
+lazy from factorywager.project.dotenv.checks.cut_parts import describe_cut_part
+lazy from factorywager.project.dotenv.checks.hiding import find_hiding_line
+lazy from factorywager.project.dotenv.delivery.dry_run import try_delivery
+lazy from factorywager.project.dotenv.values import list_used_variables
+lazy from factorywager.project.survey.scripts.modes import TEST, is_loaded_in
 
 from .remaining_values import advise_removal, is_place_of, make_reported_entries, make_reported_variables
 
@@ -71,8 +77,6 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
 
 def warn_if_undeliverable(session: Session, ref: Ref, value: Secret) -> None:
     """Say that `run` would reject a value that is not stored yet, before the user decides to share it."""
-    from factorywager.project.dotenv.delivery.dry_run import try_delivery
-
     project = find_project(session, ref.service)
     if project is None:
         return
@@ -137,8 +141,6 @@ def _link_lines(
     is_named: bool,
 ) -> bool:
     """Update the dotenv files, and return whether any changed."""
-    from factorywager.cli.project.linking import link_variables
-
     # Only its special characters matter, so a protected value need not be unlocked.
     stored = {
         name: "" if outcome.value is None else outcome.value.reveal()
@@ -176,8 +178,6 @@ def _find_problem(
     """Why `run` does not deliver the entry's value, with the next step; ``None`` if it does."""
     # A line such as `STRIPE_KEY=` in .env hides the stored value.
     if resolver.manifest.dotenvs and any(place.ref is not None for place in places):
-        from factorywager.project.dotenv.checks.hiding import find_hiding_line
-
         if (hiding := find_hiding_line(resolver, name)) is not None:
             return hiding.warning
 
@@ -221,8 +221,6 @@ def _find_overridden_profiles(resolver: Resolver, layout: DotenvLayout, name: st
     files = layout.list_overridden_files(name)
     # Without a line of its own, as in a project with only .env.development, it is set directly, except for tests.
     if layout.find_base_file(name) is None:
-        from factorywager.project.survey.scripts.modes import TEST, is_loaded_in
-
         rivals = layout.find_rivals(name, None)
         files = [file for file in rivals if not is_loaded_in(file.path, layout.table.directory, {TEST})]
 
@@ -253,8 +251,6 @@ def _find_unexpanded_use(resolver: Resolver, layout: DotenvLayout, name: str) ->
     """Warn of a line that is built from the variable, if the loader finds its parts only in the file."""
     if not any(loader.needs_parts_in_file for loader in layout.loaders):
         return None
-    from factorywager.project.dotenv.values import list_used_variables
-
     lines = (line for file in layout.imported for line in file.lines.values() if line.form == "value")
     built = next((line.name for line in lines if name in list_used_variables(line.text)), None)
     if built is None:
@@ -265,8 +261,6 @@ def _find_unexpanded_use(resolver: Resolver, layout: DotenvLayout, name: str) ->
 
 def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
     """Pass on what `run` would say about these variables, such as a character that the loader would alter."""
-    from factorywager.project.dotenv.delivery.dry_run import try_delivery
-
     warnings: list[str] = []
     error = session.run(try_delivery(resolver, outcomes, warnings))
     _warn_of_failure(session, error)
@@ -282,8 +276,6 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
 
 
 def _warn_of_cut_parts(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
-    from factorywager.project.dotenv.checks.cut_parts import describe_cut_part
-
     for name, outcome in outcomes.items():
         layout = resolver.dotenv.layout_by_variable.get(name)
         if layout is None or outcome.value is None:

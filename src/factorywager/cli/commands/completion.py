@@ -20,9 +20,13 @@ For PowerShell, to $PROFILE:
 
 from typing import TYPE_CHECKING, Literal, get_args
 
+lazy from argcomplete.shell_integration import shellcode
+
 from factorywager.cli.options import CommonOptions, argument
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
+lazy from factorywager.cli.powershell_completion import build_script
+lazy from factorywager.cli.program_path import locate_program
 
 if TYPE_CHECKING:
     from .documents import Completion
@@ -35,12 +39,7 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[Completion]:
-    from argcomplete.shell_integration import shellcode
-
     if options.shell == "powershell":
-        from factorywager.cli.powershell_completion import build_script
-        from factorywager.cli.program_path import locate_program
-
         script = build_script(locate_program())
     else:
         script = shellcode(["factorywager", "fw"], shell=options.shell)

@@ -10,6 +10,9 @@ from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.errors import DeadlineError, PlatformError
 from factorywager.model import __version__
+lazy from factorywager.flow.request import Deadline
+lazy from factorywager.model.build import find_build
+lazy from factorywager.system.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
     from factorywager.model.build import Build
@@ -24,8 +27,6 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[VersionInfo]:
-    from factorywager.model.build import find_build
-
     build = find_build(package_path[0], _run_git)
     document: VersionInfo = {
         "version": __version__,
@@ -46,9 +47,6 @@ def _describe_build(build: Build) -> str:
 
 
 def _run_git(arguments: list[str], environment: dict[str, str]) -> bytes:
-    from factorywager.flow.request import Deadline
-    from factorywager.system.processes import Command, RunProcess, find_program
-
     try:
         finished = RunProcess(
             Command([find_program("git", environment), *arguments], environment), Deadline(_GIT_TIMEOUT)

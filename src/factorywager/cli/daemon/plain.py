@@ -5,8 +5,11 @@ It starts the daemon, or runs a command that the daemon did not answer.
 
 import os
 import sys
+lazy from functools import partial
 
 from factorywager.cli.main import program
+
+lazy from .resume import report_write_error, run_after_wait
 
 # Nothing else here: `program` prepares the interpreter before anything large is imported.
 TYPE_CHECKING = False
@@ -34,10 +37,6 @@ def main() -> NoReturn:
     run = None
     option, _, number = sys.argv[0].partition("=")
     if option in ("--waited", "--write-error"):
-        from functools import partial
-
-        from .resume import report_write_error, run_after_wait
-
         del sys.argv[0]
         is_late = option == "--waited"
         run = partial(run_after_wait, int(number) / 1000) if is_late else partial(report_write_error, int(number))

@@ -32,6 +32,7 @@ from factorywager.system.files.descriptor import WRITE_ACCESS_MASK
 from factorywager.system.files.key_files import is_descriptor_path
 from factorywager.system.launch import Program, list_candidate_paths
 from factorywager.system.libc import disable_core_dumps
+lazy from factorywager.cli.completion import complete
 
 from .plain import HELPERS
 
@@ -141,8 +142,6 @@ class _ClientOutput(Output):
         sys.addaudithook(partial(_audit_hook, f"{state_directory()}{os.sep}hook"))
         open_session = partial(_ReadOnlySession, caller.parent_pid)
         if "_ARGCOMPLETE" in os.environ:
-            from factorywager.cli.completion import complete
-
             complete(open_session, cast("TextIO", _ClientStream(self, STDOUT)), self._finish)
         words = HELPERS.get(os.path.basename(caller.argv[0]), ())
         self._finish(run_command_line([*words, *caller.argv[1:]], self, True, open_session))

@@ -6,10 +6,12 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref
+lazy from factorywager.cli.project import current
+lazy from factorywager.project.hints import HintBuilder
+lazy from factorywager.project.team.file import list_team_entries
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
-    from factorywager.project.hints import HintBuilder
 
 # A command around `format_ref_arguments`, unless the entry needs quotes.
 _LIBRARY_COMMAND: Final = re.compile(
@@ -35,8 +37,6 @@ def may_change_meaning(session: Session) -> bool:
     """Whether a name may mean another entry after this command: the root's, once an app no longer declares it."""
     if not session.intent.undeclares:
         return False
-    from factorywager.cli.project import current
-
     manifest = current.manifest(session)
     return manifest is not None and bool(manifest.members)
 
@@ -51,7 +51,6 @@ def rewrite_library_commands(session: Session, text: str, store: str | None = No
 
     It calls no store, because a warning may come from within a call.
     """
-    from factorywager.project.hints import HintBuilder
 
     def rewrite(match: re.Match[str]) -> str:
         ref = Ref(match["service"], match["name"])
@@ -70,7 +69,6 @@ def get_hint_builder(session: Session) -> HintBuilder:
 
 def create_hint_builder(session: Session, *, may_change_folder: bool = True) -> HintBuilder:
     """Create a builder; see `HintBuilder` for the argument."""
-    from factorywager.project.hints import HintBuilder
 
     def has_entry(store: str | None, ref: Ref) -> bool:
         if (store or session.settings.store) == "team":
@@ -86,6 +84,4 @@ def create_hint_builder(session: Session, *, may_change_folder: bool = True) -> 
 
 
 def _list_team_entries(_: Session) -> set[Ref]:
-    from factorywager.project.team.file import list_team_entries
-
     return set(list_team_entries())

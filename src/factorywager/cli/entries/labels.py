@@ -3,6 +3,7 @@
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
+lazy from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 from .naming import find_manifest, find_project, find_variable
 
@@ -25,8 +26,6 @@ def label_for_prompt(session: Session, ref: Ref) -> str:
     project = find_project(session, ref.service)
     if project is None:
         return label
-    from factorywager.project.manifest.compiled import DEFAULT_PROFILE
-
     has_others = any(profile != DEFAULT_PROFILE for profile in project.profiles)
     is_default = project.manifest.find_profile(ref.service) == DEFAULT_PROFILE
     return f"{label} in the default profile" if is_default and has_others else label

@@ -18,6 +18,7 @@ Reading falls back to the shared service. A change stays in the project and in t
 import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
+lazy from fnmatch import fnmatchcase
 
 from factorywager.cli.project import current
 from factorywager.cli.registry import get_display_name
@@ -25,6 +26,14 @@ from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictE
 from factorywager.model import Ref
 from factorywager.model.ref import looks_like_variable, variable_to_entry_name
 from factorywager.project.location import get_current_directory, may_have_project
+lazy from factorywager.model.standard_names import NAME_OF_VARIABLE, variable_for_name
+lazy from factorywager.project.folder_services import find_folder_service, list_folder_services
+lazy from factorywager.project.legacy_names import get_alternate_ref
+lazy from factorywager.project.service_projects import map_services_to_projects
+lazy from factorywager.project.variable_names import prefers_variable_names
+lazy from factorywager.stores.spelling import ignores_case
+
+lazy from .hints import get_hint_builder
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -139,8 +148,6 @@ def find_entry(session: Session, name: str, *, reading: bool = True) -> Ref | No
     requested = session.ref(name)
     usual_name = variable_to_entry_name(requested.name)
     if variable_to_entry_name(entry.name) != usual_name:
-        from factorywager.project.legacy_names import get_alternate_ref
-
         if entry == get_alternate_ref(Ref(entry.service, usual_name)):
             session.output.warning(
                 f"{requested} not found; using {entry}, which is the same variable under another name"
@@ -219,8 +226,6 @@ def _list_legacy_candidates(
     session: Session, services: Iterable[str], name: str, *, is_declared: bool
 ) -> Iterator[Ref]:
     """Yield the entries in which another version of `migrate` may have stored the same variable."""
-    from factorywager.project.legacy_names import get_alternate_ref
-
     for service in services:
         alternate = get_alternate_ref(Ref(service, name))
         if alternate is None:
@@ -253,10 +258,6 @@ def find_named_declaration(session: Session, name: str) -> Declaration | None:
 
 def match_name(session: Session, pattern: str, ref: Ref) -> bool:
     """Return whether a name or a pattern with wildcards matches an entry, by its stored name or by its variable."""
-    from fnmatch import fnmatchcase
-
-    from factorywager.model.standard_names import variable_for_name
-
     names = [ref.name, variable_to_entry_name(ref.name), variable_for_name(ref.service, ref.name)]
     if is_project_service(session, ref.service):
         names += [declaration.variable for declaration in list_declarations(session, ref)]
@@ -302,8 +303,6 @@ def _is_in_project_service(session: Session, name: str) -> bool:
 
 def is_fixed_name(session: Session, name: str) -> bool:
     """Return whether `store-token`, `store-db` or `generate-jwt` keeps this name in the shared service."""
-    from factorywager.model.standard_names import NAME_OF_VARIABLE
-
     return name in NAME_OF_VARIABLE.values() and find_named_declaration(session, name) is None
 
 
@@ -348,8 +347,6 @@ def _list_spellings(name: str) -> list[str]:
 
 def _find_migrated_name(name: str) -> str:
     """Return the name under which `migrate` stores a variable outside a project: ``db-host`` for ``DATABASE_HOST``."""
-    from factorywager.model.standard_names import NAME_OF_VARIABLE
-
     usual_name = variable_to_entry_name(name) if looks_like_variable(name) else name
     for variable, fixed_name in NAME_OF_VARIABLE.items():
         if variable_to_entry_name(variable) == usual_name:
@@ -367,8 +364,6 @@ def _name_new_entry(session: Session, name: str, *, is_exact: bool) -> Ref:
     ref = session.ref(name)
     if not _is_in_project_service(session, name):
         return ref
-    from factorywager.project.variable_names import prefers_variable_names
-
     project = find_project(session, ref.service)
     declaration = None if project is None else find_declaration(project.manifest, ref.name)
     if project is not None and declaration is not None:
@@ -452,8 +447,6 @@ def list_apps_declaring(session: Session, variable: str) -> list[Project]:
 
 def list_project_services(session: Session) -> set[str]:
     """Return the services that `is_project_service` accepts here, or in any folder that was imported or set up."""
-    from factorywager.project.folder_services import list_folder_services
-
     services = set(session.get_cached(_map_services_to_projects))
     for folder, service in list_folder_services():
         services.add(service)
@@ -465,15 +458,11 @@ def _map_services_to_projects(session: Session, folder: str | None = None) -> di
     """See `map_services_to_projects`. It starts in the current directory by default."""
     if not may_have_project(folder or get_current_directory()):
         return {}
-    from factorywager.project.service_projects import map_services_to_projects
-
     return map_services_to_projects(folder, session.settings.profiles)
 
 
 def _find_folder_service(_: Session) -> str | None:
     """Return the service that `migrate` gave the current folder. The argument is for `Session.get_cached`."""
-    from factorywager.project.folder_services import find_folder_service
-
     with suppress(FactoryWagerError):
         return find_folder_service(get_current_directory())
     return None
@@ -527,8 +516,6 @@ def find_declared_variable(session: Session, ref: Ref) -> str | None:
 
 def _explain_stored_name(session: Session, typed_name: str, ref: Ref, *, is_exact: bool) -> None:
     """Tell the user that a value goes to another name than the typed one. Renaming the entry could break a program."""
-    from .hints import get_hint_builder
-
     declarations = list_declarations(session, ref)
     if not declarations:
         rename = get_hint_builder(session).format_exact_command(get_display_name("rename"), ref, typed_name)
@@ -544,8 +531,6 @@ def _explain_stored_name(session: Session, typed_name: str, ref: Ref, *, is_exac
 
 def _warn_of_duplicate_spelling(session: Session, ref: Ref) -> None:
     """Warn if an entry that is about to be written also exists under another spelling of its name."""
-    from factorywager.stores.spelling import ignores_case
-
     other_spellings = _list_spellings(ref.name)[1:]
     if not other_spellings:
         return
@@ -560,8 +545,6 @@ def _warn_of_duplicate_spelling(session: Session, ref: Ref) -> None:
     for spelling in other_spellings:
         duplicate = Ref(ref.service, spelling)
         if _exists_quietly(session, duplicate) and not _are_declared_separately(session, ref, duplicate):
-            from .hints import get_hint_builder
-
             delete = get_hint_builder(session).format_exact_command("delete", duplicate)
             session.output.warning(
                 f"{ref.service} also has {duplicate.name}, a separate secret that keeps its value; "
@@ -575,7 +558,6 @@ def list_duplicate_spellings(session: Session) -> list[tuple[Ref, Ref, str]]:
     Returns:
         For each name, the entry that is used, the duplicate, and the command that deletes the duplicate.
     """
-    from .hints import get_hint_builder
 
     def rank_entry(ref: Ref) -> tuple[bool, bool]:
         """Sort declared entries first, and then those in the usual spelling."""

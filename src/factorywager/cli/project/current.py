@@ -6,6 +6,13 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError, NotFoundError
+lazy from factorywager.model import __version__
+lazy from factorywager.project.inventory import take_inventory
+lazy from factorywager.project.location import get_current_directory, may_have_project
+lazy from factorywager.project.ownership.guard import ServiceGuard
+lazy from factorywager.project.resolver import Resolver
+lazy from factorywager.project.service_projects import ServiceFinder
+lazy from factorywager.project.trust import Trust
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -14,10 +21,7 @@ if TYPE_CHECKING:
     from factorywager.model import Info, Secret
     from factorywager.project.inventory import Inventory
     from factorywager.project.manifest.compiled import Declaration, Manifest
-    from factorywager.project.ownership.guard import ServiceGuard
     from factorywager.project.project import Project
-    from factorywager.project.resolver import Resolver
-    from factorywager.project.service_projects import ServiceFinder
     from factorywager.project.sources.lease_source import LeaseProvider
 
 
@@ -37,7 +41,6 @@ def _load_current_project(session: Session) -> Project:
 
 def load_project(session: Session, profiles: Sequence[str], directory: str | None = None) -> Project:
     """Read a project with other profiles than the settings', or of a different directory."""
-    from factorywager.model import __version__
     from factorywager.project.project import load_project
 
     loaded = load_project(directory, profiles, os.environ, __version__)
@@ -49,8 +52,6 @@ def load_project(session: Session, profiles: Sequence[str], directory: str | Non
 
 def add_guard(session: Session, project: Project) -> ServiceGuard:
     """Have the session check its operations on the services that a project's manifest names."""
-    from factorywager.project.ownership.guard import ServiceGuard
-
     guard = ServiceGuard(project, partial(_is_allowed, project))
     session.guards.append(guard)
     return guard
@@ -58,22 +59,16 @@ def add_guard(session: Session, project: Project) -> ServiceGuard:
 
 def find_service_project(session: Session, service: str) -> Project | None:
     """This directory's project, loaded for the profile and the app that have a service, if any has."""
-    from factorywager.project.location import get_current_directory, may_have_project
-
     if not may_have_project(get_current_directory()):
         return None
     return session.get_cached(_create_service_finder).find_project(service)
 
 
 def _create_service_finder(session: Session) -> ServiceFinder:
-    from factorywager.project.service_projects import ServiceFinder
-
     return ServiceFinder(session.settings.profiles)
 
 
 def _is_allowed(project: Project) -> bool:
-    from factorywager.project.trust import Trust
-
     return Trust().is_allowed(project)
 
 
@@ -83,8 +78,6 @@ def manifest(session: Session) -> Manifest | None:
     Raises:
         ArgumentValueError: the project's manifests are invalid.
     """
-    from factorywager.project.location import get_current_directory, may_have_project
-
     if may_have_project(get_current_directory()):  # a quick check
         with suppress(NotFoundError):
             return project(session).manifest
@@ -121,8 +114,6 @@ def make_listed_entries(_: Session) -> list[Info]:
 def _take_inventory(session: Session) -> Inventory | None:
     if manifest(session) is None:
         return None
-    from factorywager.project.inventory import take_inventory
-
     return session.run(take_inventory(resolver(session), listed=session.get_cached(make_listed_entries)))
 
 
@@ -133,8 +124,6 @@ def create_resolver(
     leases: LeaseProvider | None = None,
 ) -> Resolver:
     """A resolver of a project's values; the caller closes it."""
-    from factorywager.project.resolver import Resolver
-
     return Resolver(
         project,
         session.operations,

@@ -3,12 +3,19 @@
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
+lazy import tomllib
 
 from factorywager.errors import ConflictError
 from factorywager.model.paths import format_path
 from factorywager.project.location import is_within
+lazy from factorywager.formats.structured.toml_editing import UneditableTomlError
+lazy from factorywager.project.manifest.writing import remove_declaration
+lazy from factorywager.project.manifest_file import lock_project_files, read_manifest_file
+lazy from factorywager.project.permission_keeping import keep_permission
 
 from . import current
+lazy from .inherited_links import list_inheriting_layouts
+lazy from .unlinking import describe_removal, remove_links
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -38,11 +45,6 @@ class DeclarationRemoval(NamedTuple):
 
     def apply(self, session: Session) -> str:
         """Write the manifest and the dotenv files, and return a note about that."""
-        from factorywager.project.manifest_file import lock_project_files
-        from factorywager.project.permission_keeping import keep_permission
-
-        from .unlinking import describe_removal, remove_links
-
         name = self.variable
         with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
             change = plan_removal(session, name, hint="try again").change  # another command may have come first
@@ -50,8 +52,6 @@ class DeclarationRemoval(NamedTuple):
             # The lines go first: only a variable that is still declared can be removed again after a kill.
             files = [] if self.layout is None else remove_links(session, self.layout, name, every_profile=True)
             if current.project(session).manifest.members:
-                from .inherited_links import list_inheriting_layouts
-
                 for layout in list_inheriting_layouts(current.resolver(session), name):
                     files += remove_links(session, layout, name)
             with keep_permission(name, session.settings.profiles):
@@ -65,8 +65,6 @@ def require_only_in(session: Session, variable: str, profiles: Sequence[str]) ->
     Raises:
         ConflictError: the manifest cannot be edited.
     """
-    from factorywager.project.permission_keeping import keep_permission
-
     file = _find_declaring_file(_read_manifests(session, variable), variable, hint="")
     with keep_permission(variable, session.settings.profiles):
         file.plan_keys(variable, {"required": list(profiles) or False}).write(dry_run=session.dry_run)
@@ -85,9 +83,6 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
     Raises:
         ConflictError: the manifests mention it elsewhere too, or cannot be edited.
     """
-    from factorywager.formats.structured.toml_editing import UneditableTomlError
-    from factorywager.project.manifest.writing import remove_declaration
-
     files = _read_manifests(session, variable)
     file = _find_declaring_file(files, variable, hint=hint)
     try:
@@ -106,8 +101,6 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
 
 def _read_manifests(session: Session, variable: str) -> list[ManifestFile]:
     """Return the project's manifests, but not those above an app that has its own variable of the same name."""
-    from factorywager.project.manifest_file import read_manifest_file
-
     project = current.project(session)
     project.require_checked_out()
     files = [read_manifest_file(path) for path in project.existing_paths if path.endswith(".toml")]
@@ -138,8 +131,6 @@ def _find_declaring_file(files: Sequence[ManifestFile], variable: str, *, hint: 
 
 
 def _read_table(text: str, table_path: Sequence[str]) -> Any:
-    import tomllib
-
     table: Any = tomllib.loads(text.replace("\r\n", "\n"))
     for name in table_path:
         table = table.get(name, {})

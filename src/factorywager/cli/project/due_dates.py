@@ -1,6 +1,9 @@
 """The due dates of a project's values, as `check` and `explain` show them."""
 
 from typing import TYPE_CHECKING
+lazy import datetime
+
+lazy from factorywager.project.manifest.policy import has_policy
 
 from . import current
 
@@ -13,13 +16,9 @@ if TYPE_CHECKING:
 
 def describe_due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
     """The due date of each value with a policy and a date, as a clause; stores are asked only for those."""
-    from factorywager.project.manifest.policy import has_policy
-
     if not any(has_policy(outcome.declaration) for outcome in outcomes.values()):
         return {}
-    from datetime import UTC, datetime
-
-    now = datetime.now(UTC)
+    now = datetime.datetime.now(datetime.UTC)
     return {
         name: due_date.describe(now)
         for name, due_date in session.run(current.resolver(session).find_due_dates(outcomes)).items()

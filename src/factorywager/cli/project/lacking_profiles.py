@@ -9,6 +9,9 @@ from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.manifest.deployed_profiles import is_deployed_profile
+lazy from factorywager.project.deployment.profile_states import ProfileSurvey
+lazy from factorywager.project.dotenv.missing_files import advise_committing
+lazy from factorywager.project.hints import HintBuilder
 
 from . import current
 
@@ -16,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
     from factorywager.cli.session import Session
-    from factorywager.project.deployment.profile_states import ProfileState, ProfileSurvey
+    from factorywager.project.deployment.profile_states import ProfileState
     from factorywager.project.resolver import Resolver
 
 _MAX_LINES: Final = 4
@@ -30,8 +33,6 @@ def get_survey(session: Session) -> ProfileSurvey:
 
 
 def _create_survey(session: Session) -> ProfileSurvey:
-    from factorywager.project.deployment.profile_states import ProfileSurvey
-
     return ProfileSurvey(current.resolver(session))
 
 
@@ -122,8 +123,6 @@ def advise_supplying(state: ProfileState, names: Sequence[str], *, pushes_new: b
     Args:
         pushes_new: whether to name the push of a newly set value too, which `fw set` offers at a terminal.
     """
-    from factorywager.project.dotenv.missing_files import advise_committing
-
     resolver = state.resolver
     inputs = resolver.list_inputs(names)  # which a composed variable needs
     # An app's composed variable may lack one of the root's.
@@ -156,8 +155,6 @@ def advise_supplying(state: ProfileState, names: Sequence[str], *, pushes_new: b
 
 def _format_commands(resolver: Resolver, *, entered: list[str], direct: list[str], pushed: list[str]) -> list[str]:
     """Return the commands that set variables in the user's store, set them in the team file, and push them."""
-    from factorywager.project.hints import HintBuilder
-
     hints = HintBuilder(resolver.settings)
     commands = []
     for group, store in ((entered, None), (direct, "team")):

@@ -5,6 +5,9 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+lazy from factorywager.project.deployment.value_origins import ValueOrigins
+lazy from factorywager.project.hints import format_project_command
+lazy from factorywager.system.git import is_tracked
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -32,8 +35,6 @@ def report_origins(
     # With `--profile default,NAME`, the user has chosen development's values.
     if not names or is_default_profile(resolver) or DEFAULT_PROFILE in resolver.settings.profiles:
         return
-    from factorywager.project.deployment.value_origins import ValueOrigins
-
     origins = ValueOrigins(resolver, outcomes, names)
     session.run(origins.locate_inputs())
     parts_by_source: dict[OutsideSource, dict[str, list[str]]] = {}
@@ -61,9 +62,6 @@ def _report_source(
     session: Session, resolver: Resolver, source: OutsideSource, names: str, *, has_except_option: bool
 ) -> None:
     """Warn of values that may be meant for this computer only. Those that the project has chosen get a note."""
-    from factorywager.project.hints import format_project_command
-    from factorywager.system.git import is_tracked
-
     output = session.output
     profile = resolver.manifest.profiles[-1]
     if source.kind == "inherited":

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.cli.entries.naming import find_named_declaration
 from factorywager.cli.project import current
 from factorywager.errors import FactoryWagerError
+lazy from factorywager.project.inventory import take_inventory
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -31,8 +32,6 @@ def choose_profile_session(session: Session, name: str) -> Session:
 
 
 def _is_only_in_development(session: Session, variable: str) -> bool:
-    from factorywager.project.inventory import take_inventory
-
     resolver = current.resolver(session)
     layout = resolver.dotenv.layout_by_variable.get(variable)
     if layout is None or resolver.manifest.has_selected_profile or layout.find_base_file(variable) is not None:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from time import monotonic
 from typing import Final
+lazy from shutil import which
 
 from factorywager.errors import ArgumentValueError, PlatformError, TooLongError
 from factorywager.model.paths import identify_path
@@ -121,8 +122,6 @@ class Editor:
         return text
 
     def _options(self, folder: str) -> Sequence[str]:
-        from shutil import which
-
         program = which(self.program, path=self._environment.get("PATH")) or self.program
         names = [os.path.normcase(os.path.basename(path)) for path in (program, identify_path(program))]  # noqa: TID251
         known = (make_options for name in names for prefix, make_options in _OPTIONS.items() if name.startswith(prefix))

@@ -3,6 +3,7 @@
 import os
 import re
 from typing import Final
+lazy from difflib import get_close_matches
 
 _ANCHOR: Final = re.compile(r"(\.\.?|~\w*|\$HOME|\$\{HOME\})[/\\]|[A-Za-z]:\\")
 # Neither base64 nor a token ends like this. A JSON document or a URL has a character that the name excludes.
@@ -28,8 +29,6 @@ def is_mistyped_path(text: str) -> bool:
 
 
 def _has_similar_file(name: str) -> bool:
-    from difflib import get_close_matches
-
     try:
         return bool(get_close_matches(name, os.listdir(), cutoff=_MIN_SIMILARITY))
     except OSError:

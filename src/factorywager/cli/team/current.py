@@ -4,11 +4,11 @@ from typing import TYPE_CHECKING
 
 from factorywager.errors import ArgumentValueError
 
+lazy from .team import TeamOperations
+
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.operations import Operations
-
-    from .team import TeamOperations
 
 
 def team(session: Session) -> TeamOperations:
@@ -17,8 +17,6 @@ def team(session: Session) -> TeamOperations:
     Raises:
         ArgumentValueError: ``--store`` names another store.
     """
-    from .team import TeamOperations
-
     return TeamOperations(session.get_cached(_operations))
 
 

@@ -9,6 +9,7 @@ from factorywager.flow import Deadline
 from factorywager.model import Secret
 from factorywager.model.locked import MAX_INPUT_SIZE, LockedBuffer
 from factorywager.system.files.descriptor import find_value_span, read_into
+lazy from factorywager.model.storable import require_storable
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -42,8 +43,6 @@ def read_secret(
         DeadlineError: stdin did not end in time.
         InteractionNotAllowedError, CanceledError: see `Prompts`.
     """
-    from factorywager.model.storable import require_storable  # credential helpers import this module and do not need it
-
     if argument is not None and argument != "-":
         raw = Secret(argument)
         check(raw)

@@ -4,13 +4,15 @@ from typing import TYPE_CHECKING
 
 from factorywager.errors import ArgumentValueError
 from factorywager.model.ref import describe_store
+lazy from factorywager.stores.vault.home import VaultDirectory
+
+lazy from .passphrases import make_passphrase_reader
+lazy from .vault import VaultOperations
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.operations import Operations
     from factorywager.stores.vault.store import VaultStore
-
-    from .vault import VaultOperations
 
 
 def report_created(session: Session, vault: VaultStore, path: str) -> None:
@@ -20,8 +22,6 @@ def report_created(session: Session, vault: VaultStore, path: str) -> None:
     opener = openers.get(mode, "a key file")
     session.output.note(f"Created a vault in {path}, protected by {opener}.")
     if file and mode == "passphrase":
-        from .passphrases import make_passphrase_reader
-
         make_passphrase_reader(session, file)().wipe()  # warns if it is weak
 
 
@@ -34,8 +34,6 @@ def check_store_is_vault(session: Session) -> None:
     action = session.command.removeprefix("vault ")
     if action in ("init", "backup", "restore") or (store := session.store) == "vault":
         return
-    from factorywager.stores.vault.home import VaultDirectory
-
     has_vault = VaultDirectory(settings=session.settings).header_identity() is not None
     if session.options.store is None and (has_vault or action in ("status", "repair")):
         session.output.note(f"You use {describe_store(store)}, but `fw store {action}` applies only to the vault.")
@@ -60,6 +58,4 @@ def _operations(session: Session) -> Operations:
 
 def vault(session: Session) -> VaultOperations:
     """The vault itself."""
-    from .vault import VaultOperations
-
     return VaultOperations(operations(session))

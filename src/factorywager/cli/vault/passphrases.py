@@ -2,6 +2,8 @@
 
 from typing import TYPE_CHECKING
 
+lazy from factorywager.stores.vault.passphrase_file import read_passphrase_file
+
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.model import Secret
@@ -22,8 +24,6 @@ def make_passphrase_reader(session: Session, path: str) -> PassphrasePrompt:
     """Reads a new passphrase from a file."""
 
     def read() -> Secret:
-        from factorywager.stores.vault.passphrase_file import read_passphrase_file
-
         return warn_if_weak(session, read_passphrase_file(path))
 
     return read

@@ -15,6 +15,8 @@ from factorywager.operations import Operations
 from factorywager.stores.store import Store, Terms
 from factorywager.stores.vault.admin import VaultAdmin, VaultState
 from factorywager.stores.vault.salvage import RepairResult
+lazy from factorywager.records.vaults import rekey_record_vaults
+lazy from factorywager.stores.dry_run import DryRunStore
 
 __all__ = ["VaultOperations", "VaultState"]
 
@@ -71,9 +73,6 @@ class VaultOperations:
         """
 
         def rekey(store: Store, terms: Terms) -> Flow[VaultState]:
-            from factorywager.records.vaults import rekey_record_vaults
-            from factorywager.stores.dry_run import DryRunStore
-
             status = yield from cast("VaultStore", store).admin.rekey(mode, terms, ask, key_file, progress)
             if not isinstance(store, DryRunStore):
                 yield from rekey_record_vaults(store, terms)
@@ -89,8 +88,6 @@ class VaultOperations:
         """
 
         def repair(store: Store, terms: Terms) -> Flow[RepairResult]:
-            from factorywager.stores.dry_run import DryRunStore
-
             admin = cast("VaultStore", store).admin
             try:
                 result = yield from admin.repair(terms, progress)

@@ -3,13 +3,16 @@
 from collections.abc import Mapping, Sequence
 from copy import copy
 from threading import Lock
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from factorywager.errors import ArgumentTypeError
 from factorywager.model import Secret
+lazy from factorywager.flow import blocking
+lazy from factorywager.matching.masked_forms import list_forms_of_pairs
+lazy from factorywager.matching.masker import Masker, PurePythonFinder
 
-if TYPE_CHECKING:
-    from factorywager.matching.masker import Masker
+lazy from .declared import read_secret_values
+lazy from .objects import ObjectWalk, TextCollector
 
 
 def project_values() -> Mapping[str, str]:
@@ -26,10 +29,6 @@ def project_values() -> Mapping[str, str]:
 
 
 def _read_project_secrets() -> Sequence[tuple[str, str]]:
-    from factorywager.flow import blocking
-
-    from .declared import read_secret_values
-
     return blocking.run(read_secret_values())
 
 
@@ -60,9 +59,6 @@ class Redactor:
 
     def _add_or_read(self, values: Mapping[str, str | Secret] | None) -> None:
         """Mask these values, or else the project's secrets."""
-        from factorywager.matching.masked_forms import list_forms_of_pairs
-        from factorywager.matching.masker import Masker, PurePythonFinder
-
         pairs = _read_project_secrets() if values is None else values.items()
         for name, value in pairs:
             if not isinstance(value, str | Secret):
@@ -99,8 +95,6 @@ class Redactor:
         local variables in their tracebacks. Any other object whose text contains a secret is replaced by that text,
         masked. An object that contains no secrets is returned as is.
         """
-        from .objects import ObjectWalk, TextCollector
-
         collector = TextCollector(self)
         collector(value)
         return ObjectWalk(self)(value) if collector.must_copy or self.finds(collector.texts) else value

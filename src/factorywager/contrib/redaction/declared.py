@@ -8,6 +8,7 @@ from factorywager.api.project import open_project
 from factorywager.model.reference import is_reference
 from factorywager.project.delivery import list_deliverable
 from factorywager.project.outcome import reveal_and_wipe
+lazy from factorywager.project.dotenv.settings import expand_settings, list_kept_secrets
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -24,8 +25,6 @@ def read_secret_values() -> Flow[list[tuple[str, str]]]:
         stored = reveal_and_wipe(outcomes)
         others = [(name, text) for name in names for text in _list_other_values(resolver, name, stored)]
         if resolver.manifest.dotenvs:
-            from factorywager.project.dotenv.settings import list_kept_secrets
-
             others += list_kept_secrets(resolver.dotenv.layouts, declared)
     return [*stored.items(), *((name, text) for name, text in others if text and not is_reference(text))]
 
@@ -37,8 +36,6 @@ def _list_other_values(resolver: Resolver, name: str, stored: Mapping[str, str])
     layout = resolver.dotenv.layout_by_variable.get(name) if resolver.manifest.dotenvs else None
     if layout is None:
         return
-    from factorywager.project.dotenv.settings import expand_settings
-
     if resolver.dotenv.find_overriding_file(name) is not None:
         yield expand_settings({name: layout}, resolver.environment, stored, is_final=True).get(name)
     for file in layout.imported:

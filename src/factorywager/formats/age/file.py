@@ -7,6 +7,9 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+lazy from cryptography.exceptions import InvalidTag
+lazy from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+
 from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, LockedError, UnavailableError
 
 from .keys import KEY_BYTES, Identity, PluginUnwrapper, Recipient, Stanza, decode_base64, derive_key, encode_base64
@@ -174,8 +177,6 @@ class _ChunkCipher:
     """Encrypts or decrypts the chunks of one file, in order."""
 
     def __init__(self, key: bytes, nonce: bytes) -> None:
-        from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-
         self._cipher = ChaCha20Poly1305(derive_key(key, nonce, b"payload"))
         self._number = 0
 
@@ -183,8 +184,6 @@ class _ChunkCipher:
         return self._cipher.encrypt(self._nonce(last), text, None)
 
     def open(self, ciphertext: bytes, *, last: bool) -> bytes:
-        from cryptography.exceptions import InvalidTag
-
         try:
             return self._cipher.decrypt(self._nonce(last), ciphertext, None)
         except InvalidTag:

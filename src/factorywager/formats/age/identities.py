@@ -9,7 +9,12 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cached_property
 from hashlib import sha512
-from typing import TYPE_CHECKING, Final
+from typing import Final
+
+lazy from cryptography.exceptions import InvalidTag, UnsupportedAlgorithm
+lazy from cryptography.hazmat.primitives import serialization as form
+lazy from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+lazy from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 
 from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, UnavailableError
 
@@ -28,10 +33,6 @@ from .keys import (
 )
 from .plugins import PluginIdentity, parse_plugin_identity
 from .recipients import is_public_key, list_key_lines
-
-if TYPE_CHECKING:
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-    from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 
 _PEM: Final = re.compile(r"-----BEGIN ((?:[A-Z0-9]+ )?PRIVATE KEY)-----\n(.*?)\n-----END \1-----", re.DOTALL)
 _OPENSSH: Final = b"openssh-key-v1\0"  # PROTOCOL.key in OpenSSH's source
@@ -62,8 +63,6 @@ class SshIdentity:
     def unwrap(self, stanza: Stanza) -> bytes | None:
         if stanza.arguments[:2] != (self.public.partition(" ")[0], tag_ssh_key(self._wire)):
             return None
-        from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
-
         if isinstance(self._private, RSAPrivateKey):
             return RsaPrivateKey(self._private, self._wire).unwrap(stanza)
         secret = sha512(self._private.private_bytes_raw()).digest()[:32]  # RFC 8032, section 5.1.5
@@ -71,8 +70,6 @@ class SshIdentity:
 
     def export(self) -> bytes:
         """Return the private key in OpenSSH's format, without a passphrase."""
-        from cryptography.hazmat.primitives import serialization as form
-
         return self._private.private_bytes(form.Encoding.PEM, form.PrivateFormat.OpenSSH, form.NoEncryption())
 
     def _read_public_key(self, body: str) -> bytes:
@@ -91,17 +88,11 @@ class SshIdentity:
         return wire
 
     def _derive_public_key(self) -> bytes:
-        from cryptography.hazmat.primitives import serialization as form
-
         line = self._private.public_key().public_bytes(form.Encoding.OpenSSH, form.PublicFormat.OpenSSH)
         return b64decode(line.split()[1])
 
     @cached_property
     def _private(self) -> Ed25519PrivateKey | RSAPrivateKey:
-        from cryptography.exceptions import UnsupportedAlgorithm
-        from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-        from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
-
         try:
             private = self._load()
         except UnsupportedAlgorithm as error:
@@ -120,9 +111,6 @@ class SshIdentity:
         return private
 
     def _load(self) -> object:
-        from cryptography.exceptions import InvalidTag
-        from cryptography.hazmat.primitives import serialization as form
-
         load = form.load_ssh_private_key if self._is_openssh else form.load_pem_private_key
         with suppress(TypeError):  # the key is encrypted
             return load(self._pem, None)

@@ -3,6 +3,17 @@
 import os
 from base64 import b64decode, b64encode
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
+lazy from hashlib import sha256
+
+lazy from cryptography.exceptions import InvalidTag
+lazy from cryptography.hazmat.primitives.asymmetric.padding import MGF1, OAEP
+lazy from cryptography.hazmat.primitives.asymmetric.rsa import RSAPublicKey
+lazy from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
+lazy from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+lazy from cryptography.hazmat.primitives.hashes import SHA256
+lazy from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+lazy from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
+lazy from cryptography.hazmat.primitives.serialization import load_ssh_public_key
 
 from factorywager.errors import CorruptError
 
@@ -87,8 +98,6 @@ class Passphrase:
             raise _make_damaged_error() from None
 
     def _derive_key(self, salt: bytes, work_factor: int) -> bytes:
-        from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
-
         return Scrypt(_LABEL + b"scrypt" + salt, 32, 1 << work_factor, 8, 1).derive(self._phrase)
 
 
@@ -112,8 +121,6 @@ class PublicKey(NamedTuple):
         return ("ssh-ed25519", tag_ssh_key(self.wire)) if self.wire else ("X25519",)
 
     def wrap(self, key: bytes) -> Stanza:
-        from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
-
         secret = X25519PrivateKey.generate()
         share = secret.public_key().public_bytes_raw()
         wrapping = self.derive_wrapping_key(_x25519(secret.private_bytes_raw(), self.point), share)
@@ -158,9 +165,6 @@ class RsaPublicKey(NamedTuple):
         return format_ssh_key(self.wire)
 
     def wrap(self, key: bytes) -> Stanza:
-        from cryptography.hazmat.primitives.asymmetric.rsa import RSAPublicKey
-        from cryptography.hazmat.primitives.serialization import load_ssh_public_key
-
         public = load_ssh_public_key(str(self).encode())
         assert isinstance(public, RSAPublicKey)
         return Stanza(("ssh-rsa", tag_ssh_key(self.wire)), public.encrypt(key, _oaep()))
@@ -279,22 +283,14 @@ def _polymod(values: list[int]) -> int:
 
 def derive_key(secret: bytes, salt: bytes, purpose: bytes) -> bytes:
     """HKDF-SHA-256, 32 bytes."""
-    from cryptography.hazmat.primitives.hashes import SHA256
-    from cryptography.hazmat.primitives.kdf.hkdf import HKDF
-
     return HKDF(SHA256(), 32, salt, purpose).derive(secret)
 
 
 def _wrap_file_key(wrapping: bytes, key: bytes) -> bytes:
-    from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-
     return ChaCha20Poly1305(wrapping).encrypt(_NO_NONCE, key, None)
 
 
 def _unwrap_file_key(wrapping: bytes, body: bytes) -> bytes | None:
-    from cryptography.exceptions import InvalidTag
-    from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-
     if len(body) != KEY_BYTES + 16:
         raise ValueError("length")
     try:
@@ -309,8 +305,6 @@ def _x25519(secret: bytes, point: bytes) -> bytes:
     Raises:
         ValueError: the point leads to a secret that is publicly known.
     """
-    from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
-
     return X25519PrivateKey.from_private_bytes(secret).exchange(X25519PublicKey.from_public_bytes(point))
 
 
@@ -328,16 +322,11 @@ def convert_ed25519(point: bytes) -> bytes:
 
 
 def _oaep() -> AsymmetricPadding:
-    from cryptography.hazmat.primitives.asymmetric.padding import MGF1, OAEP
-    from cryptography.hazmat.primitives.hashes import SHA256
-
     return OAEP(MGF1(SHA256()), SHA256(), _LABEL + b"ssh-rsa")
 
 
 def tag_ssh_key(wire: bytes) -> str:
     """The name of an SSH key in a stanza."""
-    from hashlib import sha256
-
     return encode_base64(sha256(wire).digest()[:4])
 
 

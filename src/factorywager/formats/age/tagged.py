@@ -7,6 +7,9 @@ import hashlib
 import hmac
 from typing import Final, NamedTuple
 
+lazy from cryptography.hazmat.primitives.asymmetric import ec
+lazy from cryptography.hazmat.primitives.hpke import AEAD, KDF, KEM, Suite
+
 from factorywager.errors import ArgumentValueError
 
 from .keys import Stanza, decode_age_key, encode_base64
@@ -30,9 +33,6 @@ class TaggedKey(NamedTuple):
         Raises:
             ArgumentValueError: the text is not a point on the curve.
         """
-        from cryptography.hazmat.primitives.asymmetric import ec
-        from cryptography.hazmat.primitives.hpke import AEAD, KDF, KEM, Suite
-
         try:
             point = decode_age_key("age1tag", self.text, _POINT_BYTES)
             public = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), point)

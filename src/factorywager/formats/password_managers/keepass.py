@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from io import BytesIO
 from typing import Any, Final, NamedTuple
+lazy from logging import LoggerAdapter
 
 from factorywager.errors import AuthenticationError, CorruptError, TooLongError
 from factorywager.formats.document import KeyPath, import_optional, join_key_path
@@ -127,8 +128,6 @@ def _capture_logged_errors() -> Iterator[list[str]]:
 
     They are taken where they are logged: a program's ``logging.config.dictConfig`` disables the loggers that exist.
     """
-    from logging import LoggerAdapter
-
     from pykeepass.kdbx_parsing import common
 
     class Listener(LoggerAdapter[Any]):

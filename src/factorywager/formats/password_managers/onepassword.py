@@ -7,6 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from io import BytesIO
 from typing import TYPE_CHECKING, Any, Final
+lazy import json
+lazy import zipfile
+lazy import zlib
 
 from factorywager.errors import CorruptError, TooLongError
 from factorywager.formats.document import Document, KeyPath, check_value_limits, has_surrogate, join_key_path
@@ -75,8 +78,6 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _parse_items(document: Document) -> dict[str, list[Any]]:
     """The items of all accounts and vaults, by their state; the active ones come first."""
-    import json
-
     try:
         root = json.loads(document.text, parse_int=str, parse_float=str)
     except json.JSONDecodeError:
@@ -189,9 +190,6 @@ def _read_files(raw: bytes, file: str) -> dict[str, bytes]:
 
 @contextmanager
 def _open_archive(raw: bytes, file: str) -> Iterator[ZipFile]:
-    import zipfile
-    import zlib
-
     try:
         with zipfile.ZipFile(BytesIO(raw)) as archive:
             yield archive

@@ -6,6 +6,7 @@ Comments and trailing commas are accepted; see `json_text`.
 import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
+lazy import json
 
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.document import (
@@ -136,8 +137,6 @@ def _mark_export(
 
 
 def _text(document: Document, leaf: _Leaf) -> str:
-    import json
-
     written = document.text[leaf.begin : leaf.end]
     return str(json.loads(written)) if written.startswith('"') else written
 
@@ -176,8 +175,6 @@ class _Leaf(NamedTuple):
 
 def _leaves(text: str) -> Iterator[_Leaf]:
     """The span of each text and number.  The text is known to be JSON without comments, so its tokens suffice."""
-    import json
-
     path: list[str | int] = []
     expects_name = False
     for token in _TOKEN.finditer(text):

@@ -5,6 +5,7 @@
 
 import re
 from typing import Any, Final
+lazy import json
 
 from factorywager.errors import CorruptError
 from factorywager.formats.document import Document
@@ -38,8 +39,6 @@ def parse_json(document: Document) -> tuple[Any, str]:
     Raises:
         CorruptError: it is not JSON, or nested too deeply.
     """
-    import json
-
     text = document.text
     try:
         try:
@@ -69,6 +68,4 @@ def blank_comments(text: str) -> str:
 
 
 def _loads(text: str) -> Any:
-    import json
-
     return json.loads(text, parse_int=str, parse_float=str, parse_constant=str)

@@ -6,6 +6,7 @@
 import re
 from collections.abc import Mapping
 from typing import Any, Final
+lazy import tomllib
 
 from factorywager.errors import CorruptError
 from factorywager.formats.document import Document, KeyPath, drop_unsafe_slots, is_key_too_long, join_key_path
@@ -92,8 +93,6 @@ def _find_variable(path: KeyPath) -> str | None:
 
 
 def _text(written: str) -> str:
-    import tomllib
-
     return str(tomllib.loads(f"k={written}")["k"])
 
 
@@ -103,8 +102,6 @@ def _write(text: str) -> bytes:
 
 def parse_document(document: Document) -> dict[str, Any]:
     """The document's tables.  See `read` for the errors."""
-    import tomllib
-
     if _LONG_KEY.search(document.text):
         raise CorruptError(f"{document.file}: values are nested too deeply")
     try:

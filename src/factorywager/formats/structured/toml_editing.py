@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from itertools import groupby
 from typing import Any, Final
+lazy import tomllib
 
 from .toml_text import TomlPath, TomlStatement, TomlWalk, walk_document
 from .toml_writing import format_toml_header, format_toml_key, format_toml_value, write_document
@@ -183,8 +184,6 @@ def parse_document(text: str) -> dict[str, Any]:
     Raises:
         ValueError: it is not valid TOML.
     """
-    import tomllib
-
     return tomllib.loads(text.removeprefix("\ufeff"), parse_float=_parse_float)
 
 

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
+lazy import tomllib
 
 type TomlPath = tuple[str | int, ...]  # into nested values: names and numbers
 
@@ -148,8 +149,6 @@ class TomlWalk:
 
     def _key(self) -> list[tuple[str, int]]:
         """The parts of a key, and where each begins."""
-        import tomllib
-
         parts = []
         while True:
             self._space()

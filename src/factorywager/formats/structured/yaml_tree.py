@@ -8,7 +8,11 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+lazy import yaml
+
 from factorywager.formats.document import MAX_DEPTH, Document
+
+lazy from .yaml import parse_events
 
 _QUOTED: Final = r"\"(?:[^\"\\]|\\.)*\"|'(?:[^']|'')*'"
 _COMMENT: Final = re.compile(rf"(?<=[\s\[{{,])(?:{_QUOTED})|(?:(?m:^)|(?<=[ \t]))#[^\n]*", re.DOTALL)
@@ -54,10 +58,6 @@ class _Builder:
     """Consumes the events of one file."""
 
     def __init__(self, document: Document) -> None:
-        import yaml
-
-        from .yaml import parse_events
-
         self._yaml = yaml
         self._document = document
         self._events = parse_events(document)

@@ -6,6 +6,7 @@ Python has no parser for it, so this module reimplements `ini`. The tests compar
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple, NoReturn
+lazy import json
 
 from factorywager.formats.document import (
     Document,
@@ -175,8 +176,6 @@ def _written_length(text: str) -> int:
 
 def _unquote(text: str) -> str | None:
     """The text that `ini` reads for a name or a value; ``None`` if it is JSON that is not text."""
-    import json
-
     text = text.strip(_SPACE)
     if not _is_quoted(text):
         return _ESCAPE.sub(r"\1", text[: _written_length(text)]).strip(_SPACE)

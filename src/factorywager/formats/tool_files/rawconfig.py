@@ -6,6 +6,7 @@
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
+lazy import configparser
 
 from factorywager.errors import CorruptError
 from factorywager.formats.document import (
@@ -59,8 +60,6 @@ def _values(document: Document) -> dict[str, str]:
     Raises:
         CorruptError: see `read`.
     """
-    import configparser
-
     parser = configparser.RawConfigParser(default_section="\0")  # no file can name it, so none is special
     try:
         # text files are opened with universal newlines
@@ -147,8 +146,6 @@ def _format_value(text: str, indent: str) -> str:
     Raises:
         ArgumentValueError: `configparser` would read something else, because it strips lines and drops comments.
     """
-    import configparser
-
     written = text.replace("\n", f"\n{indent}\t")
     parser = configparser.RawConfigParser(default_section="\0")
     try:

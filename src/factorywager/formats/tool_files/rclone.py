@@ -8,6 +8,8 @@ from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Callable, Mapping
 from typing import Final
 
+lazy from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+
 from factorywager.formats.document import Document
 from factorywager.formats.found import FoundValue, Slot, path_ends_with
 
@@ -93,6 +95,4 @@ def _make_obscuring_writer(write: Callable[[str], bytes]) -> Callable[[str], byt
 
 
 def _crypt(iv: bytes, data: bytes) -> bytes:
-    from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
-
     return Cipher(algorithms.AES256(_KEY), modes.CTR(iv)).encryptor().update(data)

@@ -29,10 +29,11 @@ from factorywager.model.home import default_vault_directory
 from factorywager.model.operation import Operation, Verb
 from factorywager.stores.choice import get_isolated_store
 
+lazy from .recorder import AuditRecorder, get_active_log
+
 if TYPE_CHECKING:
     from factorywager.middleware.cache import Cache
 
-    from .recorder import AuditRecorder
 
 _RECHECK_SECONDS: Final = 5.0  # seconds after which a program that runs already notices that the log has been turned on
 
@@ -81,8 +82,6 @@ class AuditMiddleware:
         except OSError, UnavailableError:
             self._recorder = None
             return
-        from .recorder import AuditRecorder, get_active_log
-
         log = get_active_log(directory)
         if log is None:
             self._recorder = None

@@ -19,6 +19,7 @@ from factorywager.system.keyctl import keyctl, make_key_updater
 
 from .format.record import RecordDraft, draft_record
 from .format.state import LogState
+lazy from .segments import find_record_mac
 
 if TYPE_CHECKING:
     from factorywager.middleware import BaseOperations
@@ -108,8 +109,6 @@ def draft_mismatch_record(directory: str, state: LogState, by: str, anchor: LogA
     if anchor is None or not anchor.number:
         return []
     if anchor.number <= number:
-        from .segments import find_record_mac
-
         mac = state.last_mac if anchor.number == number else find_record_mac(directory, anchor.number - 1)
         if mac in (None, anchor.mac):  # a record that was pruned has no code any more
             return []

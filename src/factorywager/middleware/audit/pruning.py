@@ -4,6 +4,7 @@ import sys
 from collections.abc import Sequence
 from time import time
 from typing import Final, NamedTuple
+lazy import gzip
 
 from factorywager.flow import Flow
 from factorywager.system.files.private import remove
@@ -87,8 +88,6 @@ def compress_segments(directory: str, *, dry_run: bool = False) -> list[str]:
     Raises:
         StoreError: one cannot be read, written or removed; the next call compresses it.
     """
-    import gzip
-
     old = [segment for segment in list_segments(directory)[:-1] if not segment.is_compressed]
     names = [segment.name for segment in old]
     if dry_run:

@@ -15,11 +15,11 @@ from . import anchors
 from .format.record import RecordDraft, draft_record
 from .format.state import DURABLE, REQUIRED, LogState
 from .log import AuditLog
+lazy from .cached_reads import CachedReads
 
 if TYPE_CHECKING:
     from factorywager.middleware.cache import Cache
 
-    from .cached_reads import CachedReads
 
 _BEGUN: Final = "begun"  # the outcome in the record that precedes a write, if there must be one
 
@@ -146,8 +146,6 @@ class AuditRecorder:
     def _count(self, cache: Cache, store: str) -> None:
         """Count the reads that the cache answers from now on."""
         if self._cached_reads is None:
-            from .cached_reads import CachedReads
-
             self._cached_reads = CachedReads(self.log, cache, store)
         self._cached_reads.schedule()
 

@@ -3,6 +3,8 @@
 import os
 import re
 from typing import Final, NamedTuple
+lazy import gzip
+lazy import zlib
 
 from factorywager.system.files.reading import read_regular_file
 
@@ -88,9 +90,6 @@ def find_record_mac(directory: str, number: int) -> bytes | None:
 
 def _decompress_segment(raw: bytes) -> bytes:
     """The lines of a compressed segment; none of a damaged one, whose records are missing then."""
-    import gzip
-    import zlib
-
     try:
         return gzip.decompress(raw)
     except OSError, EOFError, zlib.error:

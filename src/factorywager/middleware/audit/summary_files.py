@@ -15,6 +15,9 @@ from hashlib import blake2b
 from io import BytesIO
 from typing import Final, NamedTuple
 
+lazy from cryptography.exceptions import InvalidTag
+lazy from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
 from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref
 from factorywager.system.files.private import read_private, try_remove
@@ -95,8 +98,6 @@ class SummaryFiles:
     """
 
     def __init__(self, directory: str, seed: bytes, *, is_writable: bool) -> None:
-        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-
         self._directory = directory
         self._is_writable = is_writable
         layout = f"segment summaries {_VERSION} {sys.byteorder}".encode()
@@ -104,8 +105,6 @@ class SummaryFiles:
 
     def load(self, segment: Segment) -> SegmentSummary | None:
         """The cached summary, which may be out of date; ``None`` if there is no usable one."""
-        from cryptography.exceptions import InvalidTag
-
         path = self._find_path(segment)
         try:
             block = memoryview(bytearray(min(os.lstat(path).st_size, _MAX_FILE_SIZE)))

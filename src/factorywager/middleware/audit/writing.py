@@ -23,6 +23,7 @@ from factorywager.system.files.shared import SharedFile
 from .format.ratchet import next_step
 from .format.record import MAC_SLICE, RecordDraft, draft_record, encode_record, verify_lines
 from .format.state import CLEAR_NAMES, FORMAT, STATE_BYTES, LogState, decode, encode
+lazy from .identity import describe_process
 
 ERROR_STORE_NAME: Final = "audit log"  # as errors name it
 FILE_ERRORS: Final = FileErrors(ERROR_STORE_NAME)
@@ -137,8 +138,6 @@ class LogWriter:
         if state.size >= _SEGMENT_BYTES:  # a writer that was killed here may have begun the next segment
             state = self._recover_tail(state._replace(segment=state.segment + 1, size=0))
         if self.described_in_segment != state.segment:
-            from .identity import describe_process
-
             drafts = [draft_record("who", {"who": who, **describe_process()}), *drafts]
         state = self._put(state, drafts)
         self.described_in_segment = state.segment

@@ -18,10 +18,11 @@ from factorywager.model.operation import Operation, Verb
 from factorywager.stores.provider import is_system_keyring
 from factorywager.stores.store import Store
 
+lazy from .store import HistoryStore
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .store import HistoryStore
 
 RECORD_KIND: Final = "history"
 BACKDATED_MARKER: Final = "backdated"  # an empty file: see `has_backdated`
@@ -80,8 +81,6 @@ class HistoryMiddleware:
     def _wrap_store(self, store: Store) -> HistoryStore:
         wrapped = self._wrapped_stores.get(store)
         if wrapped is None:
-            from .store import HistoryStore
-
             wrapped = self._wrapped_stores.setdefault(store, HistoryStore(store, keeps_versions=self.keeps_versions))
         wrapped.on_unsaved = self.on_unsaved
         return wrapped

@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
+lazy import json
+lazy from urllib.parse import urlsplit
 
 from factorywager.model import Secret
 
@@ -57,8 +59,6 @@ def compare(one: Secret, other: Secret, fingerprints: Fingerprints) -> list[Valu
 
 def _split_json(value: bytes) -> dict[str, bytes]:
     """Each text, number or other leaf of a JSON document, by its pointer; nothing unless it is an object or array."""
-    import json
-
     try:
         document: Any = json.loads(value, parse_int=str, parse_float=str)
     except ValueError, RecursionError:
@@ -79,8 +79,6 @@ def _split_json(value: bytes) -> dict[str, bytes]:
 
 def _split_url(value: bytes) -> dict[str, bytes]:
     """The parts of a URL with a host; nothing if it is none."""
-    from urllib.parse import urlsplit
-
     try:
         url = urlsplit(value.decode())
         parts = {name: getattr(url, name) for name in _URL_PARTS}

@@ -5,6 +5,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
+lazy import datetime
 
 from factorywager.errors import (
     AccessDeniedError,
@@ -21,16 +22,17 @@ from factorywager.model import Ref, Secret
 from factorywager.model.home import records_directory
 from factorywager.model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE, describe_store, is_reserved
 from factorywager.stores.store import Options, Store, Terms
+lazy from factorywager.model.info import Version, VersionAfterGap
+lazy from factorywager.stores.abilities import no_version
 
 from . import RECORD_KIND, get_expiry_marker_path, has_backdated, read_earliest_expiry
+lazy from .archive import HistoryArchive
 
 if TYPE_CHECKING:
-    from datetime import datetime
-
-    from factorywager.model.info import Info, Version
+    from factorywager.model.info import Info
     from factorywager.stores.abilities import Former, PreviousVersionRows
 
-    from .archive import Backdate, ExpiryRecord, HistoryArchive
+    from .archive import Backdate, ExpiryRecord
 
 # The capabilities that the archive has no part in.
 _FORWARDED_ATTRIBUTES: Final = ("options", "text_only", "check_writable", "list_undated")
@@ -164,8 +166,6 @@ class HistoryStore:
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[list[Version]]:
         """The versions, oldest first; none is current if another program has deleted or emptied the entry."""
-        from factorywager.model.info import Version, VersionAfterGap
-
         history = yield from self._archive.read_history(ref, terms)
         versions = list(history.versions)
         try:
@@ -209,8 +209,6 @@ class HistoryStore:
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         value = yield from self.get_version(ref, number, terms)
         if value is None:
-            from factorywager.stores.abilities import no_version
-
             raise no_version(self.name, ref, number)
         try:
             info = yield from self._info(ref, terms)
@@ -220,7 +218,7 @@ class HistoryStore:
         finally:
             value.wipe()
 
-    def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None, terms: Terms) -> Flow[None]:
+    def inherit(self, ref: Ref, former: Sequence[Former], since: datetime.datetime | None, terms: Terms) -> Flow[None]:
         """See `TakesHistory`. Existing previous versions are carried over even if history is turned off."""
         if former:
             yield from self._archive.inherit(ref, former, terms)
@@ -229,7 +227,7 @@ class HistoryStore:
         """Replace an entry's previous versions with exactly these, oldest first."""
         return self._archive.arrange(ref, former, terms)
 
-    def backdate(self, ref: Ref, written: datetime, terms: Terms) -> Flow[None]:
+    def backdate(self, ref: Ref, written: datetime.datetime, terms: Terms) -> Flow[None]:
         """Have lists and versions report this as the date of an entry's present value, until that is replaced."""
         return self._archive.backdate(ref.service, (ref.name,), written, terms)
 
@@ -247,8 +245,6 @@ class HistoryStore:
 
     @cached_property
     def _archive(self) -> HistoryArchive:
-        from .archive import HistoryArchive
-
         return HistoryArchive(records_directory(RECORD_KIND, self.name), self._store)
 
     def _archive_replaced(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
@@ -294,7 +290,9 @@ class HistoryStore:
             what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} secrets in {service}"
             warn(f"could not remove the previous versions of {what}: {understood(error)}", HistoryWarning)
 
-    def _update_dates(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
+    def _update_dates(
+        self, service: str, names: Sequence[str], expires: datetime.datetime | None, terms: Terms
+    ) -> Flow[None]:
         """Update the dates of entries that were just written."""
         if service == VAULT_KEYS_SERVICE:  # they have none, and a restore may be about to write the archive's own key
             return
@@ -314,7 +312,9 @@ class HistoryStore:
             warn(f"cannot read the original dates of restored secrets: {understood(error)}", HistoryWarning)
             return {}
 
-    def _save_expiry(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
+    def _save_expiry(
+        self, service: str, names: Sequence[str], expires: datetime.datetime | None, terms: Terms
+    ) -> Flow[None]:
         """Keep the expiry date of entries that were written, or remove it if they have none.
 
         Raises:
@@ -334,9 +334,7 @@ class HistoryStore:
 
     def _apply_expiries(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Give values that were read the dates on which they expired."""
-        from datetime import UTC, datetime
-
-        now = datetime.now(UTC)
+        now = datetime.datetime.now(datetime.UTC)
         dates = yield from self._read_expiries(terms)
         if any((date := dates.get(Ref(service, name))) is not None and date.expires <= now for name in values):
             expires = {info.name: info.expires for info in (yield from self._list(service, terms))}
@@ -372,7 +370,7 @@ def _apply_backdate(info: Info, date: Backdate | None) -> Info:
     return info._replace(modified=date.written, created=info.created and min(info.created, date.written))
 
 
-def _expiry(info: Info, date: ExpiryRecord | None) -> datetime | None:
+def _expiry(info: Info, date: ExpiryRecord | None) -> datetime.datetime | None:
     """The date, if it belongs to the present value."""
     if date is None or (
         info.modified is not None and (info.modified - date.since).total_seconds() > _TIMESTAMP_TOLERANCE

@@ -8,6 +8,7 @@ that they write is derived from one.
 """
 
 from typing import TYPE_CHECKING, Any, Final
+lazy import datetime
 
 from factorywager.errors import (
     AccessDeniedError,
@@ -24,6 +25,9 @@ from factorywager.flow import Deadline, Flow
 from factorywager.middleware.stack import CallNext, OperationContext
 from factorywager.model.operation import Operation, Verb
 from factorywager.model.ref import is_reserved
+lazy from factorywager.model.partial_values import PartialValues
+
+lazy from .copies import OfflineCache
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,7 +35,7 @@ if TYPE_CHECKING:
     from factorywager.middleware import BaseOperations
     from factorywager.stores.store import Store, Terms
 
-    from .copies import CachedValues, OfflineCache
+    from .copies import CachedValues
 
 
 _READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
@@ -73,8 +77,6 @@ class OfflineMiddleware:
             return None
         cache = self._caches.get((store.name, address))
         if cache is None:
-            from .copies import OfflineCache
-
             cache = self._caches.setdefault(
                 (store.name, address), OfflineCache(store.name, address, self._open_key_store(terms))
             )
@@ -143,19 +145,15 @@ def _is_access_revoked(error: StoreError) -> bool:
 
 
 def _as_partial_values(operation: Operation, response: Any) -> Any:
-    from factorywager.model.partial_values import PartialValues
-
     if operation.verb is Verb.GET_MANY:
         return response
     return PartialValues({} if response is None else {operation.names[0]: response})
 
 
 def _serve_cached(operation: Operation, context: OperationContext, cached: CachedValues, error: StoreError) -> Any:
-    from datetime import UTC, datetime
-
     context.cached = True
     what = "/".join(filter(None, (operation.service, operation.name)))
-    when = f"{datetime.fromtimestamp(cached.fetched_at, UTC):%Y-%m-%d %H:%M} UTC"
+    when = f"{datetime.datetime.fromtimestamp(cached.fetched_at, datetime.UTC):%Y-%m-%d %H:%M} UTC"
     reason = f"cannot reach the {context.store_name} store ({error.message})"
     warn(f"{reason}; using the value of {what} cached on {when}", OfflineWarning)
     return cached.values if operation.verb is Verb.GET_MANY else cached.values.get(operation.names[0])

@@ -17,6 +17,7 @@ from factorywager.stores.vault.passphrase_file import reveal_unicode_variants
 
 from .keys import IDENTITY, PASSPHRASE, PLUGIN, KeyRecord, UnlockOption
 from .prompter import UserPrompter, describe_request
+lazy from .key_files import KeyFile, unwrap_with_key_file
 
 if TYPE_CHECKING:
     from factorywager.model import Ref, Secret
@@ -59,8 +60,6 @@ def _try_unlock_options(prompter: UserPrompter, record: KeyRecord) -> PrivateKey
         try:
             if option.kind == PASSPHRASE:
                 return prompter.ask_until_correct("Passphrase", partial(_try_passphrase, record, option))
-            from .key_files import KeyFile, unwrap_with_key_file
-
             file = KeyFile(option.details.get("path", ""), option.details.get("plugin", ""), option.file)
             return record.check_key(unwrap_with_key_file(file, prompter))
         except (AuthenticationError, LockedError, UnavailableError) as error:

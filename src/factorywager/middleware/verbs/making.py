@@ -11,6 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from threading import get_ident
 from typing import TYPE_CHECKING, Any, Final
+lazy import asyncio
 
 from factorywager.errors import AccessDeniedError, ArgumentValueError, PlatformError, StorageFullError
 from factorywager.flow import Deadline, Flow, Lock, Request, Work
@@ -19,6 +20,11 @@ from factorywager.model import Ref, Secret
 from factorywager.model.home import state_directory
 from factorywager.stores.abilities import Creates
 from factorywager.stores.store import PLAIN, Store, Terms, check_value
+lazy from factorywager.middleware.best_practices import check_best_practices
+lazy from factorywager.system.files import lock
+lazy from factorywager.system.files.private import make_private_directory
+
+lazy from .protecting import encrypt_if_protected
 
 if TYPE_CHECKING:
     from factorywager.middleware import BaseOperations
@@ -70,10 +76,6 @@ def _make_and_store(
         if value.empty:
             raise ArgumentValueError("Expected 'make' to return a value that is not empty")
         check_value(store, value)
-        from factorywager.middleware.best_practices import check_best_practices
-
-        from .protecting import encrypt_if_protected
-
         check_best_practices(ref, value, operations.strict)
         encoded = (yield from encrypt_if_protected(operations, terms, ref.service, {ref.name: value}))[ref.name]
         for _ in range(_TRIES):
@@ -133,8 +135,6 @@ class _AcquireCreationLock(Request[bool]):
         return True
 
     async def perform_async(self) -> bool:
-        import asyncio
-
         creation_lock, thread_id, task = self._creation_lock, get_ident(), asyncio.current_task()
         if creation_lock.thread == thread_id and creation_lock.task in (None, task):
             return False
@@ -163,9 +163,6 @@ def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Fl
 
 
 def _acquire_file_lock(terms: Terms) -> Flow[FileLock | None]:
-    from factorywager.system.files import lock
-    from factorywager.system.files.private import make_private_directory
-
     directory = state_directory()
     if directory is None:
         return None

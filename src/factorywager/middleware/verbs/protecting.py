@@ -21,6 +21,8 @@ from factorywager.model.home import default_vault_directory
 from factorywager.model.ref import PROTECTION_SERVICE, is_reserved
 from factorywager.model.secret import find_protected, is_protected
 from factorywager.stores.provider import is_system_keyring
+lazy from factorywager.middleware.protection.encryption import encrypt_values, warn_of_lost_protection
+lazy from factorywager.system.files.private import create_private, make_private_directory
 
 from . import list_entries
 
@@ -96,8 +98,6 @@ def encrypt_if_protected(
     to_encrypt = {name: values[name] for name in names_to_encrypt}
     if not to_encrypt:
         return values
-    from factorywager.middleware.protection.encryption import encrypt_values
-
     encrypted = yield from encrypt_values(store, terms, service, to_encrypt, existing)
     for name, stored in encrypted.items():
         operations.encrypted_hashes[Ref(service, name)] = (hash(stored), hash(to_encrypt[name]))
@@ -111,8 +111,6 @@ def _read_replaced(
     unreadable: list[str] = []
     protected = yield from read_protected(store, terms, service, names, unreadable)
     if unreadable and not operations.protection_override:
-        from factorywager.middleware.protection.encryption import warn_of_lost_protection
-
         yield from warn_of_lost_protection(store, terms, [Ref(service, name) for name in unreadable])
     return protected
 
@@ -149,8 +147,6 @@ def _may_have_protected(operations: BaseOperations, store: str) -> bool:
 def mark_has_protected(store: str) -> None:
     """Record that a keyring has protected entries."""
     if is_system_keyring(store):
-        from factorywager.system.files.private import create_private, make_private_directory
-
         with suppress(OSError, StoreError):  # it exists, or the home directory is read-only
             make_private_directory(default_vault_directory())
             create_private(_locate_mark(store), b"")

@@ -4,7 +4,7 @@ This is separate from ``entries.py``, whose import of the capability protocols t
 """
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+lazy import datetime
 
 from factorywager.errors import ConflictError, CorruptError, ExpiredWarning, warn
 from factorywager.flow import Flow
@@ -14,9 +14,6 @@ from factorywager.model.ref import format_ref_arguments
 from factorywager.stores.store import Store, Terms
 
 from . import list_entries
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 PER_SECRET_ERRORS = (ConflictError, CorruptError)  # errors that do not affect the other entries
 
@@ -49,10 +46,8 @@ def _read_each(store: Store, terms: Terms, service: str, names: Sequence[str] | 
     return values
 
 
-def warn_if_expired(ref: Ref, expires: datetime) -> None:
-    from datetime import UTC, datetime
-
-    if expires <= datetime.now(UTC):
+def warn_if_expired(ref: Ref, expires: datetime.datetime) -> None:
+    if expires <= datetime.datetime.now(datetime.UTC):
         when = expires.isoformat(" ", "minutes").partition("+")[0]
         warn(
             f"{ref} expired on {when} UTC; store a new value with `fw set {format_ref_arguments(ref)}`", ExpiredWarning

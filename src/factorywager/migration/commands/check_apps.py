@@ -16,6 +16,8 @@ from factorywager.project.dotenv.inherited import find_app_layout
 from factorywager.project.hints import HintBuilder, format_project_command
 from factorywager.project.outcome import wipe_outcomes
 from factorywager.project.workspace import find_copy_error
+lazy from factorywager.project.team.file import list_deleted_entries
+lazy from factorywager.project.team.known_copies import list_unrecorded
 
 from .app_errors import is_about_store
 from .check_profile import check_clone, describe_other_profiles, describe_withheld, find_inherited
@@ -127,9 +129,6 @@ def describe_ignored_entries(session: Session, app: Resolver) -> list[str]:
     manifest = app.manifest
     if not (manifest.members and manifest.reads_team):
         return []
-    from factorywager.project.team.file import list_deleted_entries
-    from factorywager.project.team.known_copies import list_unrecorded
-
     own_service = manifest.services[0]
     refs = {
         Ref(own_service, declaration.entry): name

@@ -8,6 +8,8 @@ from factorywager.model.plurals import join_first
 from factorywager.project.manifest.deployed_profiles import is_deployed_profile
 from factorywager.project.outcome import ValueStatus
 from factorywager.project.requirement import describe_problem
+lazy from factorywager.project.inventory import take_inventory
+lazy from factorywager.project.team.profile_keys import has_profile_key
 
 from .app_errors import is_about_store
 
@@ -36,8 +38,6 @@ def check_clone(session: Session, resolver: Resolver, outcomes: Mapping[str, Val
         return None
     if _has_store_failed(outcomes):
         return None
-    from factorywager.project.team.profile_keys import has_profile_key
-
     # So is a server, with its own variables and files.
     if manifest.reads_team and session.run(has_profile_key(resolver)):
         return None
@@ -152,8 +152,6 @@ def find_inherited(session: Session, resolver: Resolver, outcomes: Mapping[str, 
 
 def _iter_stored_profiles(session: Session, resolver: Resolver, names: list[str]) -> Iterator[tuple[str, str]]:
     """Yield each variable whose value comes from one of the project's services, with that service's profile."""
-    from factorywager.project.inventory import take_inventory
-
     manifest = resolver.manifest
     for place in session.run(take_inventory(resolver, names, everywhere=False)).places:
         if place.is_used and place.ref is not None and place.ref.service in manifest.services:

@@ -32,6 +32,10 @@ from factorywager.model.settings import DEFAULT_SERVICE
 from factorywager.model.shell import join_arguments, quote_argument
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.manifest_file import ManifestChange
+lazy from factorywager.migration.importing.root_manifest import list_new_app
+lazy from factorywager.migration.project_services import ProjectServices
+lazy from factorywager.project.legacy_names import find_legacy_names
+lazy from factorywager.project.migrated.journals import read_journals
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -53,8 +57,6 @@ def run(session: Session, options: Options) -> Result[Initialized]:
     draft = draft_manifest(session, options, directory, options.files)
     ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)
     if not options.dry_run:
-        from factorywager.migration.importing.root_manifest import list_new_app
-
         list_new_app(directory)
     if draft.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
@@ -139,8 +141,6 @@ def _infer_stored_types(session: Session, drafts: DeclarationDrafts) -> None:
 
 def _find_legacy_names(session: Session, service: str, variables: Iterable[str]) -> Mapping[str, str]:
     """The entries that have names of version 1.3.8, as far as they can be found without a prompt."""
-    from factorywager.project.legacy_names import find_legacy_names
-
     operations = session.operations.internally("names")
     operations.interactive = False
     with suppress(FactoryWagerError):
@@ -150,9 +150,6 @@ def _find_legacy_names(session: Session, service: str, variables: Iterable[str])
 
 def _propose_service(session: Session, directory: str) -> str | None:
     """The service that `migrate` proposes here; the store is not needed for it, and may be locked."""
-    from factorywager.migration.project_services import ProjectServices
-    from factorywager.project.migrated.journals import read_journals
-
     file = os.path.join(directory, ".env")
     try:
         return ProjectServices.for_files([file], session.run(read_journals(session.operations))).preferred

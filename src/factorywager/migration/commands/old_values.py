@@ -9,6 +9,8 @@ from factorywager.migration.importing.cautions import join_names
 from factorywager.migration.write_back import read_line_entries
 from factorywager.model import Ref, Secret
 from factorywager.model.paths import format_path
+lazy from factorywager.cli.changes.team_changes import find_outdated_copies, get_team_copy_updater
+lazy from factorywager.project.team.checkout import find_exposed_values, find_replaced_values
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -36,8 +38,6 @@ def warn_of_old_values(session: Session, conflicts: Mapping[str, Sequence[Migrat
 
 def describe_switched_values(session: Session, plans: Iterable[MigrationPlan]) -> str | None:
     """Return a warning if the app follows the team after these migrations, because their values are outdated copies."""
-    from factorywager.cli.changes.team_changes import find_outdated_copies
-
     labels = {}
     for plan in plans:
         for step in plan.steps:
@@ -91,9 +91,6 @@ def _compare_with_team(
     session: Session, service: str, entries: Mapping[str, tuple[Ref, Secret]], replaced: list[str], exposed: list[str]
 ) -> None:
     """Add the labels of one service's entries to ``replaced`` and ``exposed``."""
-    from factorywager.cli.changes.team_changes import get_team_copy_updater
-    from factorywager.project.team.checkout import find_exposed_values, find_replaced_values
-
     updater = get_team_copy_updater(session)
     if updater is None or (copies := updater.find_copies(service)) is None:
         return

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.dangerous_variables import is_dangerous
 from factorywager.project.manifest_file import find_manifest_in
+lazy from factorywager.migration.init.declarable import is_declarable
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -32,8 +33,6 @@ def find_kept_variables(project: Project | None, table: DotenvTable) -> set[str]
 
 def can_keep(name: str) -> bool:
     """Whether a manifest can declare a variable without needing `fw allow` for it."""
-    from factorywager.migration.init.declarable import is_declarable
-
     return is_declarable(name) and not is_dangerous(name)
 
 

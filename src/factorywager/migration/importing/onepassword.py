@@ -17,6 +17,8 @@ from factorywager.formats import sops
 from factorywager.formats.classification import find_suspicion
 from factorywager.model.op_references import OP_REFERENCE, has_op_reference
 from factorywager.model.shell import quote_argument
+lazy from factorywager.migration.init.declarable import is_declarable
+lazy from factorywager.system.user_programs import is_installed, run_user_program
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -85,8 +87,6 @@ def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_termi
         AuthenticationError: it is signed out, or the user did not authorize it.
         NotFoundError, CorruptError, PlatformError, DeadlineError: a reference cannot be read.
     """
-    from factorywager.system.user_programs import is_installed, run_user_program
-
     if not is_installed("op"):
         raise UnavailableError(
             f"cannot read {values[0].name} from 1Password: the 1Password CLI (op) was not found in PATH",
@@ -153,8 +153,6 @@ def _expand(file: ImportFile, found_value: FoundValue, known: Mapping[str, str])
 
 
 def _find_problem(op_value: OpValue, parts: Mapping[str, str | None]) -> str | None:
-    from factorywager.migration.init.declarable import is_declarable
-
     if not is_declarable(op_value.name):
         return "its name is not valid in factorywager.toml"
     references = op_value.references

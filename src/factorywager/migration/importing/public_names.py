@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.formats.classification import is_public_name
 from factorywager.model.paths import identify_path
 from factorywager.project.dotenv.layout import DotenvLayout
+lazy from factorywager.detection.private_tokens import name_private_token
 
 if TYPE_CHECKING:
     from factorywager.formats.found import FoundValue
@@ -47,8 +48,6 @@ def describe_published_tokens(values: Iterable[FoundValue]) -> Iterator[str]:
     bundled = [variable for variable in values if is_bundled_name(variable.key)]
     if not bundled:
         return
-    from factorywager.detection.private_tokens import name_private_token
-
     labels = {}
     for variable in bundled:
         if kind := name_private_token(variable.value):

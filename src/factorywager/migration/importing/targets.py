@@ -5,6 +5,7 @@ import re
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
+lazy import tomllib
 
 from factorywager.errors import ConflictError, NotFoundError
 from factorywager.migration.init.declaration_drafts import DeclarationDrafts
@@ -137,8 +138,6 @@ def find_target(
     if file is None or project is None:
         service = _choose_service(folder, sources, project, services, taken, root)
         return ImportTarget(folder, service, project, None, {})
-    import tomllib
-
     written = tomllib.loads(file.text)
     for name in file.parent_tables:
         written = written[name]

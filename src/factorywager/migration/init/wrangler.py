@@ -8,6 +8,7 @@ only if ``CLOUDFLARE_INCLUDE_PROCESS_ENV`` is set.  If `.dev.vars` exists, they 
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
+lazy import tomllib
 
 from factorywager.errors import CorruptError
 from factorywager.formats.structured.json_text import blank_comments
@@ -56,7 +57,5 @@ def parse_config(text: str, file: str) -> Mapping[str, Any]:
     Raises:
         ValueError, RecursionError: it is not valid.
     """
-    import tomllib
-
     config = tomllib.loads(text) if file.endswith(".toml") else json.loads(blank_comments(text))
     return config if isinstance(config, Mapping) else {}

@@ -23,6 +23,9 @@ from factorywager.stores.team import storage
 from factorywager.stores.team.file import STORE
 from factorywager.system.git import read_git
 from factorywager.system.repositories import find_worktree_root
+lazy from factorywager.project.manifest.effective import compile_files
+lazy from factorywager.project.manifest.profiles import collect_profiles
+lazy from factorywager.project.manifest_search import ManifestSearch
 
 from .preview_resolvers import NOT_ASKED, ListingResolver, PreviewResolver
 
@@ -166,10 +169,6 @@ def _load_shared_project(resolver: Resolver, files: SharedFiles) -> Flow[Project
     folders = set(map(os.path.dirname, local_paths & files.untracked))
     if not folders:
         return project
-    from factorywager.project.manifest.effective import compile_files
-    from factorywager.project.manifest.profiles import collect_profiles
-    from factorywager.project.manifest_search import ManifestSearch
-
     *weaker, profile = project.manifest.profiles
     manifests = ManifestSearch(project.directory, os.environ).find_all(project.manifest.profiles)
     layers = [layer for layer in manifests.layers if layer.role != "local" or layer.directory not in folders]

@@ -23,6 +23,7 @@ from factorywager.stores.team.profiles import OutsiderError
 
 from .fresh_clone import CloneResolver, ListingCloneResolver, SharedFiles
 from .preview_resolvers import ListingResolver
+lazy from .pushed_copies import locate_records
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
@@ -205,8 +206,6 @@ def _is_only_pushed(resolver: Resolver, clone: CloneResolver) -> Flow[bool]:
     profile = resolver.manifest.profiles[-1]
     if not is_deployed_profile(profile) or clone.team.has_profile(profile):
         return False
-    from .pushed_copies import locate_records
-
     with suppress(FactoryWagerError):  # `fw status` reports a damaged record
         records = yield from locate_records(resolver)
         return any(record.target.profiles[-1] == profile for record in records.read())

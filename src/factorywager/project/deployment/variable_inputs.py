@@ -15,6 +15,7 @@ from factorywager.project.manifest.compiled import Declaration
 from factorywager.project.manifest.composing import list_inputs
 from factorywager.project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from factorywager.system.files.reading import encode_file_text
+lazy from factorywager.project.delivery import list_deliverable
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -90,8 +91,6 @@ def list_secret_variables(resolver: Resolver) -> dict[str, Declaration]:
 
 def limit_to_scope(resolver: Resolver, names: Collection[str], scope: str | None) -> list[str]:
     """Return the given variables that a scope lists, and the dotenv lines whose declared inputs it lists."""
-    from factorywager.project.delivery import list_deliverable
-
     manifest = resolver.manifest
     if scope is None:
         return list(names)

@@ -16,8 +16,11 @@ from factorywager.model.digests import blake2b
 from factorywager.model.home import cache_directory
 from factorywager.system.files.private import make_private_directory
 from factorywager.system.files.writing import write_atomically
+lazy from factorywager.formats.compose import is_default_file
+lazy from factorywager.project.survey.files import read_text
 
 from .preload import COMPOSE_SHIMS_VARIABLE, COMPOSE_VARIABLE
+lazy from .compose_override import ContainerValues, UncertainError, add_override
 
 _PROGRAMS: Final = ("docker", "docker-compose", "podman", "podman-compose")
 _PACKAGES: Final = os.path.abspath(os.path.join(__file__, *[os.pardir] * 4))
@@ -49,9 +52,6 @@ def write_shims(path: str) -> str | None:
 
 def _warn_of_unlisted(argv: Sequence[str], names: Sequence[str]) -> None:
     """Name the variables that no additional file of a command lists, if its services are not known."""
-    from factorywager.formats.compose import is_default_file
-    from factorywager.project.survey.files import read_text
-
     paths = filterfalse(is_default_file, (word.rpartition("=")[2] for word in argv))
     words = re.findall(r"(?<![${\w])\w+", "\n".join(map(read_text, paths)))
     if unlisted := [name for name in names if name not in words]:
@@ -63,8 +63,6 @@ def _warn_of_unlisted(argv: Sequence[str], names: Sequence[str]) -> None:
 
 def run_shim() -> NoReturn:
     """Become the real program. A Compose command gets the file that passes the profile's values on."""
-    from .compose_override import ContainerValues, UncertainError, add_override
-
     folder, program = os.path.split(sys.argv[1])
     argv = [program, *sys.argv[2:]]
     # The program's own children, such as the Compose that Podman starts, have got the file already.

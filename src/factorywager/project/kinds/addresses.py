@@ -3,6 +3,9 @@
 import re
 from collections.abc import Mapping
 from typing import Any, Final
+lazy import ipaddress
+lazy from pathlib import PurePath
+lazy from urllib.parse import urlsplit
 
 from factorywager.model.fields import InvalidValueError
 
@@ -21,8 +24,6 @@ _PARTS: Final = ("user", "password", "host", "port", "path", "query")
 
 
 def _parse_url(text: str, options: Mapping[str, Any]) -> str:
-    from urllib.parse import urlsplit
-
     if not re.fullmatch(r"[\x21-\x7e]+", text):
         raise InvalidValueError("must be a URL without spaces, control characters or non-ASCII characters")
     try:
@@ -51,8 +52,6 @@ def _parse_url(text: str, options: Mapping[str, Any]) -> str:
 
 
 def _parse_host(text: str, options: Mapping[str, Any]) -> str:
-    import ipaddress
-
     try:
         ipaddress.ip_address(text.removeprefix("[").removesuffix("]") if text.startswith("[") else text)
     except ValueError:
@@ -79,8 +78,6 @@ def _parse_email(text: str, options: Mapping[str, Any]) -> str:
 
 
 def _parse_path(text: str, options: Mapping[str, Any]) -> str:
-    from pathlib import PurePath
-
     if not text or "\0" in text or "\n" in text:
         raise InvalidValueError("must be a file path")
     is_absolute = text.startswith("/") or PurePath(text).is_absolute()  # on Windows, it may be for a container

@@ -4,6 +4,9 @@ import re
 import time
 from collections.abc import Mapping
 from typing import Any, Final
+lazy import binascii
+lazy import json
+lazy from base64 import b64decode
 
 from factorywager.detection.tokens import TOKENS
 from factorywager.model.fields import InvalidValueError, make_count_error
@@ -25,8 +28,6 @@ _JWT: Final = re.compile(r"([A-Za-z0-9_-]+)\.([A-Za-z0-9_-]+)\.([A-Za-z0-9_-]*)"
 
 
 def _parse_json(text: str, options: Mapping[str, Any]) -> Any:
-    import json
-
     try:
         value = json.loads(text)
     except ValueError, RecursionError:
@@ -58,8 +59,6 @@ def _parse_pem(text: str, options: Mapping[str, Any]) -> str:
 
 
 def _parse_jwt(text: str, options: Mapping[str, Any]) -> str:
-    import json
-
     parts = _JWT.fullmatch(text)
     if parts is None:
         raise InvalidValueError("must be a JWT (three base64url parts separated by dots)")
@@ -81,8 +80,6 @@ def _parse_jwt(text: str, options: Mapping[str, Any]) -> str:
 
 def read_jwt_expiry(text: str) -> float | None:
     """Return a JWT's expiry time in seconds since 1970, or ``None`` if it has none."""
-    import json
-
     claims = json.loads(_decode_base64(text.split(".")[1], "-_", ""))
     expiry = claims.get("exp")
     return float(expiry) if isinstance(expiry, int | float) else None
@@ -145,9 +142,6 @@ def parse_issuer(name: str) -> str:
 
 def _decode_base64(text: str, alphabet: str, message: str) -> bytes:
     """Base64 with or without its padding and with white space, as PEM and JSON web tokens have it."""
-    import binascii
-    from base64 import b64decode
-
     compact = re.sub(r"\s", "", text).rstrip("=")
     try:
         return b64decode(compact + "=" * (-len(compact) % 4), altchars=alphabet.encode(), validate=True)

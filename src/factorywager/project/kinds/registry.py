@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from factorywager.model.fields import InvalidValueError
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.model.suggestions import suggest_name
 
 from . import addresses, encoded, plain
 from .kind import PYTHON_TYPES, KindOption, ValueKind
@@ -170,8 +171,6 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
 
 
 def _suggest(name: str, known: Iterable[str]) -> str | None:
-    from factorywager.model.suggestions import suggest_name
-
     return suggest_name(name, known) or next(
         (candidate for candidate in known if name.lower().startswith(candidate)), None
     )

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
+lazy import datetime
 
 from factorywager.formats.structured.toml_text import TomlPath
 from factorywager.model.fields import InvalidValueError
@@ -158,10 +159,8 @@ def _check_required(value: object) -> str | None:
 
 
 def _check_date(value: object) -> str | None:
-    from datetime import date
-
     try:
-        date.fromisoformat(value)  # type: ignore[arg-type]
+        datetime.date.fromisoformat(value)  # type: ignore[arg-type]
     except TypeError, ValueError:
         return "must be a date such as 2027-01-31"
     return None

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import Ref, variable_to_entry_name
 
+lazy from .requests import parse_request_rule
+
 if TYPE_CHECKING:
     from .requests import AllowedRequest
 
@@ -184,8 +186,6 @@ class Declaration:
     @property
     def requests(self) -> list[AllowedRequest]:
         """The requests that may carry the value."""
-        from .requests import parse_request_rule
-
         return [parse_request_rule(text) for text in self.table.get("requests", ())]
 
     @property

@@ -5,8 +5,12 @@ In this order: ``line``, ``field`` (a part of a JSON or INI document), ``encodin
 """
 
 from typing import Any
+lazy import binascii
+lazy from base64 import b64decode
 
 from factorywager.model.fields import InvalidValueError, extract_field, make_count_error
+lazy from factorywager.project.kinds.registry import parse_type
+lazy from factorywager.project.patterns import match_pattern
 
 from .compiled import Declaration
 
@@ -80,21 +84,14 @@ def convert_to_python(declaration: Declaration, text: str) -> Any:
         raise make_count_error(f"must be at most {{}} long, not {size}", declaration.max_length, "character")
     value: Any = text
     if declaration.type != "string":
-        from factorywager.project.kinds.registry import parse_type
-
         value = parse_type(declaration.type).convert(text)
     if declaration.pattern is not None:
-        from factorywager.project.patterns import match_pattern
-
         if not match_pattern(declaration.pattern, text):
             raise InvalidValueError("does not match the `pattern` in the manifest")
     return value
 
 
 def _decode(stored: bytes, encoding: str) -> bytes:
-    import binascii
-    from base64 import b64decode
-
     compact = b"".join(stored.split())
     try:
         if encoding == "hex":

@@ -1,14 +1,12 @@
 """Rotation policies: a value is due when it is older than its declaration allows, or about to expire."""
 
-from typing import TYPE_CHECKING
+lazy import datetime
 
 from factorywager.errors import ArgumentValueError
 from factorywager.model.named_tuple import NamedTuple
 
 from .compiled import Declaration
-
-if TYPE_CHECKING:
-    from datetime import datetime, timedelta
+lazy from .check import DURATION_PATTERN
 
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
 
@@ -23,10 +21,10 @@ class DueDate(NamedTuple):
     """
 
     what: str
-    at: datetime
+    at: datetime.datetime
     why: str
 
-    def describe(self, now: datetime) -> str:
+    def describe(self, now: datetime.datetime) -> str:
         """A clause for messages: ``is due for rotation on 2026-11-30 (rotate_after; last changed on 2026-09-01)``."""
         phrase = "has been due for rotation since" if self.at <= now else "is due for rotation on"
         return f"{phrase} {self.at:%Y-%m-%d} ({self.what}; {self.why})"
@@ -37,14 +35,14 @@ def has_policy(declaration: Declaration) -> bool:
     return not declaration.table.keys().isdisjoint(("rotate_after", "before_expiry", "expires"))
 
 
-def compute_due_date(declaration: Declaration, modified: datetime | None, expires: datetime | None) -> DueDate | None:
+def compute_due_date(
+    declaration: Declaration, modified: datetime.datetime | None, expires: datetime.datetime | None
+) -> DueDate | None:
     """The first date at which the value is due; ``None`` if there is none, or no date to count from.
 
     Args:
         modified, expires: the entry's dates in its store; aware.
     """
-    from datetime import UTC, datetime
-
     dates = []
     if declaration.rotate_after is not None and modified is not None:
         dates.append(
@@ -55,7 +53,7 @@ def compute_due_date(declaration: Declaration, modified: datetime | None, expire
             )
         )
     if expires is None and declaration.expires is not None:
-        expires = datetime.fromisoformat(declaration.expires).replace(tzinfo=UTC)
+        expires = datetime.datetime.fromisoformat(declaration.expires).replace(tzinfo=datetime.UTC)
     if expires is not None:
         before = declaration.before_expiry
         due_at = expires if before is None else expires - parse_duration(before)
@@ -65,16 +63,14 @@ def compute_due_date(declaration: Declaration, modified: datetime | None, expire
     return min(dates, key=lambda due: due.at, default=None)
 
 
-def is_within_window(window: str, now: datetime) -> bool:
+def is_within_window(window: str, now: datetime.datetime) -> bool:
     """Whether a time of day is within a window such as ``22:00-05:30``, which may go past midnight.
 
     Raises:
         ArgumentValueError: the text is not a window.
     """
-    from datetime import time
-
     try:
-        first, last = map(time.fromisoformat, window.split("-"))
+        first, last = map(datetime.time.fromisoformat, window.split("-"))
     except ValueError:
         raise ArgumentValueError("expected a time window such as 22:00-05:30") from None
     time_of_day = now.time()
@@ -87,15 +83,11 @@ def parse_seconds(text: str) -> int:
     Raises:
         ArgumentValueError: the text is not a duration.
     """
-    from .check import DURATION_PATTERN
-
     if not DURATION_PATTERN.fullmatch(text):
         raise ArgumentValueError("expected a duration such as 15m, 12h or 90d")
     return int(parse_duration(text).total_seconds())
 
 
-def parse_duration(text: str) -> timedelta:
+def parse_duration(text: str) -> datetime.timedelta:
     """Parse a duration that the grammar has already checked, such as ``90d``."""
-    from datetime import timedelta
-
-    return timedelta(**{_UNITS[text[-1]]: int(text[:-1])})
+    return datetime.timedelta(**{_UNITS[text[-1]]: int(text[:-1])})

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.model.suggestions import suggest_name
 
 
 class FilePosition(NamedTuple):
@@ -41,7 +42,5 @@ class ManifestProblem(NamedTuple):
 
 def suggest_similar(name: str, known: Iterable[str]) -> str | None:
     """The hint for an unknown name: the known one that was probably meant."""
-    from factorywager.model.suggestions import suggest_name
-
     suggestion = suggest_name(name, known)
     return f"did you mean {suggestion}?" if suggestion else None

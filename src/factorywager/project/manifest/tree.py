@@ -4,9 +4,13 @@ import re
 from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final
+lazy import datetime
+lazy import tomllib
+lazy from bisect import bisect_right
 
 from factorywager.formats.structured.toml_text import TomlPath, describe_toml_error, walk_document
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.formats.document import describe_encoding_error
 
 from .problem import FilePosition, ManifestProblem
 
@@ -48,15 +52,11 @@ class ManifestTree(NamedTuple):
 @lru_cache(maxsize=8)  # every app of a monorepo reads the root's manifest, which lists them all
 def parse_manifest(raw: bytes, file: str) -> ManifestTree | ManifestProblem:
     """The values of a file, or the problem that prevents reading them."""
-    import tomllib
-
     if len(raw) > MAX_MANIFEST_BYTES:
         return ManifestProblem(FilePosition(file), f"the file is too large (limit: {MAX_MANIFEST_BYTES:,} bytes)")
     try:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
-        from factorywager.formats.document import describe_encoding_error
-
         return ManifestProblem(FilePosition(file, raw.count(b"\n", 0, error.start) + 1), *describe_encoding_error(raw))
     text = text.replace("\r\n", "\n")
     try:
@@ -85,21 +85,17 @@ def _describe_toml_error(message: str, text: str, file: str) -> ManifestProblem:
 
 
 def _locate_offset(file: str, line_starts: list[int], offset: int) -> FilePosition:
-    from bisect import bisect_right
-
     line = bisect_right(line_starts, offset)
     return FilePosition(file, line, offset - line_starts[line - 1] + 1)
 
 
 def _stringify_dates(value: Any) -> Any:
     """Replace each date with a string, so that the result can be stored as JSON and users need not quote dates."""
-    from datetime import date, time
-
     if isinstance(value, dict):
         return {key: _stringify_dates(child) for key, child in value.items()}
     if isinstance(value, list):
         return [_stringify_dates(child) for child in value]
-    return value.isoformat() if isinstance(value, date | time) else value
+    return value.isoformat() if isinstance(value, datetime.date | datetime.time) else value
 
 
 def _measure_depth(value: object) -> int:

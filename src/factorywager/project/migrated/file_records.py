@@ -12,6 +12,8 @@ from factorywager.records.journal import Codec, Journal
 from factorywager.records.reader import JournalKind, LegacyJournalKind
 from factorywager.system.files.exchange import Permissions
 
+lazy from .legacy_records import LegacyMigrationRecords
+
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.records.reader import JournalReader, LegacyRecords
@@ -112,8 +114,6 @@ def _decode(document: dict[str, Any]) -> FileRecord:
 
 
 def _open_legacy_records(vault: VaultStore) -> LegacyRecords:
-    from .legacy_records import LegacyMigrationRecords
-
     return LegacyMigrationRecords(vault)
 
 

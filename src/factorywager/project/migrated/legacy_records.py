@@ -7,6 +7,7 @@ so no migration is ever half converted.
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
+lazy from json import loads
 
 from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
@@ -95,8 +96,6 @@ def _convert_record(name: str, value: Secret) -> Secret:
     """A record's value; only journals have another form."""
     if not name.startswith(_JOURNAL):
         return value
-    from json import loads
-
     with value.lease() as view:
         return Secret(encode_journal(_convert_journal(loads(bytes(view))), MIGRATION_JOURNALS.codec))
 

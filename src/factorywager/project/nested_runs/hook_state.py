@@ -11,6 +11,9 @@ from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+lazy from cryptography.exceptions import InvalidTag
+lazy from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+
 from factorywager.errors import UnavailableError
 from factorywager.model.digests import blake2b
 from factorywager.model.home import state_directory
@@ -23,8 +26,6 @@ from factorywager.system.files.writing import write_atomically
 from .delivery_record import read_key
 
 if TYPE_CHECKING:
-    from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-
     from factorywager.project.project import Project
 
 
@@ -137,8 +138,6 @@ class HookState(NamedTuple):
         """The former values of the variables; none if they were encrypted with a different key."""
         if not self.sealed:
             return {}
-        from cryptography.exceptions import InvalidTag
-
         try:
             raw = urlsafe_b64decode(self.sealed.encode())
             values: dict[str, str] = json.loads(
@@ -187,8 +186,6 @@ def list_oversized(values: Mapping[str, str]) -> list[str]:
 
 
 def _create_cipher(key: bytes) -> ChaCha20Poly1305:
-    from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-
     return ChaCha20Poly1305(blake2b(b"former values", key=key, digest_size=32).digest())
 
 

@@ -27,6 +27,8 @@ from factorywager.model.settings import (
 from factorywager.model.wsl import build_wslenv
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.system.files.reading import FileKind, encode_variable, read_user_file
+lazy from factorywager.project.dotenv.app_environments import list_entered_names, list_restored_names, name_app_variable
+lazy from factorywager.project.dotenv.preload import SETTING_VARIABLES
 
 from .delivery_record import (
     EXTENDED_VARIABLES,
@@ -43,6 +45,7 @@ from .delivery_record import (
     find_key,
     read_delivery_record,
 )
+lazy from .hook_state import HookState
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -209,8 +212,6 @@ class InheritedEnvironment:
         """Return the replaceable variables that must not stay: the project's own, and another one's from the hook."""
         if not self.replaceable:
             return []
-        from factorywager.project.dotenv.preload import SETTING_VARIABLES
-
         # These and the variables of the yielding lines would give a loader the values of an outer run's profile.
         names = {*SETTING_VARIABLES, *self.left_behind}
         for app in (resolver, *resolver.open_imported_members()):
@@ -255,8 +256,6 @@ class InheritedEnvironment:
 
     def _undo_hook(self, project: Project | None) -> set[str]:
         """Undo the shell hook's changes to `caller_variables`, and return the variables that it had loaded."""
-        from .hook_state import HookState
-
         state, key = HookState.read(self.caller_variables[HOOK_STATE]), find_key()
         if key is None:
             return set()
@@ -279,8 +278,6 @@ class InheritedEnvironment:
 
     def _leave_direnv(self, project: Project | None) -> None:
         """Note what direnv has loaded for another project. It has the record of a run, and no hashes."""
-        from .hook_state import HookState
-
         if HookState.read(self._environment[DIRENV_STATE]).is_left_for(project):
             self.left_behind |= {name for name in self.replaceable if self.origins[name][0] != KIND_EXPLICIT}
 
@@ -358,16 +355,12 @@ def _add_preloaded(environment: Mapping[str, str], record: dict[str, VariableOri
     if ENTERED_APP_VARIABLE in environment:
         record |= _find_entered(environment, record)
     if DROPPED_VARIABLE in environment and DROPPED_VARIABLE not in record:
-        from factorywager.project.dotenv.app_environments import list_restored_names
-
         record = dict.fromkeys(list_restored_names(environment), (KIND_SETTING, "", "", 1)) | record
     return record
 
 
 def _find_entered(environment: Mapping[str, str], record: Mapping[str, VariableOrigin]) -> dict[str, VariableOrigin]:
     """Return the origins of the variables that Node's preload has set for an app. Turborepo drops the record."""
-    from factorywager.project.dotenv.app_environments import list_entered_names, name_app_variable
-
     origin = record.get(name_app_variable(environment[ENTERED_APP_VARIABLE]), _HOOK_ORIGIN)
     return dict.fromkeys(list_entered_names(environment), origin)
 

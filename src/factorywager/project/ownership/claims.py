@@ -4,10 +4,13 @@ import os
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final
+lazy from json import dumps
 
 from factorywager.errors import AccessDeniedError, StoreError, UnavailableError
 from factorywager.model.home import shorten_path
 from factorywager.project.folder_services import list_folders_by_age
+lazy from factorywager.system.files.private import make_private_directory, remove
+lazy from factorywager.system.files.writing import write_atomically
 
 from .owners import (
     FORMAT,
@@ -114,8 +117,6 @@ def claim_service(folder: str, service: str) -> None:
 
 def release_service(folder: str, service: str) -> None:
     """Forget that the project in a folder owns a service, which is empty again."""
-    from factorywager.system.files.private import remove
-
     path = locate_record(service)
     if path is not None and decide_ownership(find_checkout(folder), service, read_record(service)).relation == "own":
         with suppress(StoreError):
@@ -222,11 +223,6 @@ def _merge_checkout(record: dict[str, Any], checkout: Checkout, commits: Iterabl
 
 
 def _write_record(record: dict[str, Any]) -> None:
-    from json import dumps
-
-    from factorywager.system.files.private import make_private_directory
-    from factorywager.system.files.writing import write_atomically
-
     path = locate_record(record["service"])
     if path is None:
         raise UnavailableError("cannot save the permission: no home directory found")

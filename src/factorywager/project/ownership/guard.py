@@ -13,8 +13,15 @@ from factorywager.model.operation import Verb
 from factorywager.model.ref import DEMO_SERVICE
 from factorywager.model.settings import DEFAULT_SERVICE, Settings
 from factorywager.project.manifest.compiled import READ_ONLY_KINDS
+lazy from factorywager.middleware.verbs import list_entries
+lazy from factorywager.model.partial_values import PartialValues
+lazy from factorywager.project.folder_services import has_folder_records
+lazy from factorywager.project.hints import HintBuilder
+lazy from factorywager.project.workspace import find_copy_error
 
 from .owners import BUILT_IN_PREFIX, Ownership, can_be_owned, find_checkout, read_record, strip_profile
+lazy from .claims import advise_sharing, build_foreign_error, claim_service, decide_ownership
+lazy from .repository_identity import may_be_clone
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -46,12 +53,8 @@ def find_ownership(folder: str, service: str) -> Ownership:
     checkout = find_checkout(folder)
     if record is not None and record["checkouts"].get(checkout.path) == checkout.stamp:
         return Ownership("own")
-    from factorywager.project.folder_services import has_folder_records
-
     if record is None and not has_folder_records():
         return Ownership("unowned")
-    from .claims import decide_ownership
-
     return decide_ownership(checkout, service, record)
 
 
@@ -130,8 +133,6 @@ class ServiceGuard:
     def require_not_foreign(self, service: str) -> None:
         """Raise `AccessDeniedError` if `is_foreign`."""
         if self.is_foreign(service):
-            from .claims import advise_sharing, build_foreign_error
-
             allow = self._format_allow_command()
             hint = _APART_HINT if self._is_apart else advise_sharing(allow, reads_team=self.project.manifest.reads_team)
             raise build_foreign_error(service, self._find_ownership(service).owner, hint)
@@ -165,8 +166,6 @@ class ServiceGuard:
         checkout = find_checkout(self.project.root)
         if checkout.is_clone is not None:
             return checkout.is_clone
-        from .repository_identity import may_be_clone
-
         return may_be_clone(checkout)
 
     def _is_project_service(self, service: str) -> bool:
@@ -184,8 +183,6 @@ class ServiceGuard:
         base, _, profile = service.rpartition("/")
         is_own = service == manifest.service or (base == manifest.service and profile in self.project.profiles)
         if is_own and manifest.members:
-            from factorywager.project.workspace import find_copy_error
-
             if error := find_copy_error(self.project):
                 raise error
 
@@ -196,8 +193,6 @@ class ServiceGuard:
         return self._ownerships[base]
 
     def _claim(self, service: str) -> None:
-        from .claims import claim_service
-
         base = strip_profile(service)
         if base not in self._claimed:
             self._claimed.add(base)
@@ -205,8 +200,6 @@ class ServiceGuard:
 
     def _reject_unless_absent(self, operation: Operation, context: OperationContext, service: str) -> Flow[None]:
         """Let a read through if it finds nothing, so that the next source is asked, as in CI."""
-        from factorywager.middleware.verbs import list_entries
-
         if not operation.verb.writes:
             if not operation.verb.reads:
                 return
@@ -221,15 +214,11 @@ class ServiceGuard:
         )
 
     def _format_allow_command(self) -> str:
-        from factorywager.project.hints import HintBuilder
-
         return HintBuilder(Settings.current()).format_command("allow", project=self.project)
 
 
 def _find_nothing(verb: Verb) -> object:
     """The result of a lookup in an empty service. `find_protected` expects names from ``EXISTS``."""
-    from factorywager.model.partial_values import PartialValues
-
     return {Verb.GET: None, Verb.GET_MANY: PartialValues()}.get(verb, [])
 
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from factorywager.model.paths import identify_path
 from factorywager.system.files.reading import read_file_text
+lazy from factorywager.system.git import run_git
 
 from .owners import Checkout
 
@@ -96,6 +97,4 @@ def is_shallow(checkout: Checkout) -> bool:
 
 def _run_git(checkout: Checkout, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails. The variables of a hook do not choose the repository."""
-    from factorywager.system.git import run_git
-
     return run_git(None, *arguments, stdin=stdin, repository=checkout.git_directory) if checkout.git_directory else None

@@ -10,6 +10,12 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import HELPERS_SERVICE, format_list_hint, is_reserved
 from factorywager.model.reference import Reference
 from factorywager.operations import Operations
+lazy from factorywager.model.suggestions import suggest_name
+lazy from factorywager.operations.follow import select_field
+lazy from factorywager.project.location import get_current_directory
+lazy from factorywager.project.team.referenced_copies import map_outdated_copies
+lazy from factorywager.stores.registry import open_store_by_name
+lazy from factorywager.system.repositories import list_search_path
 
 
 class ReferenceResults(NamedTuple):
@@ -79,9 +85,6 @@ def _read_from_team(
     current = [reference for group in groups for reference in group if reference.version is None]
     if not current or not _has_team_file() or operations.name == "team":
         return
-    from factorywager.project.team.referenced_copies import map_outdated_copies
-    from factorywager.stores.registry import open_store_by_name
-
     team = operations.on(open_store_by_name("team"))
     try:
         outdated = yield from map_outdated_copies(operations, team, {reference.ref for reference in current})
@@ -99,9 +102,6 @@ def _read_from_team(
 
 def _has_team_file() -> bool:
     """Only a project with a team pays for importing that store."""
-    from factorywager.project.location import get_current_directory
-    from factorywager.system.repositories import list_search_path
-
     folders = list_search_path(get_current_directory())
     return any(os.path.lexists(os.path.join(folder, "factorywager.team")) for folder in folders)
 
@@ -114,8 +114,6 @@ def _omit_answered(services: Mapping[str, list[Reference]], results: ReferenceRe
 def _read_from_provider(
     operations: Operations, provider: str, services: Mapping[str, list[Reference]], results: ReferenceResults
 ) -> Flow[None]:
-    from factorywager.stores.registry import open_store_by_name
-
     try:
         other = operations.on(open_store_by_name(provider))
     except FactoryWagerError as error:
@@ -159,8 +157,6 @@ def _read(operations: Operations, services: Mapping[str, list[Reference]], resul
 
 def _add_result(operations: Operations, reference: Reference, value: Secret, results: ReferenceResults) -> None:
     if reference.field is not None:
-        from factorywager.operations.follow import select_field
-
         try:
             value = select_field(operations, reference.ref, value, reference.field)
         except FactoryWagerError as error:
@@ -175,8 +171,6 @@ def build_not_found_error(operations: Operations, missing: Mapping[str, Referenc
     Args:
         missing: each by the name of its place in messages: a variable, a line of a file.
     """
-    from factorywager.model.suggestions import suggest_name
-
     messages, listed = [], {}
     for reference in dict.fromkeys(missing.values()):
         users = ", ".join(name for name, target in missing.items() if target == reference)

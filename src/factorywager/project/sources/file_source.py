@@ -9,8 +9,12 @@ from factorywager.model import Secret
 from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import Declaration
+lazy from factorywager.detection.indirect_values import describe_indirect_value
+lazy from factorywager.formats.recognition import detect_format
+lazy from factorywager.system.files.reading import FileKind, read_user_file
 
 from .source import DOTENVX_CIPHERTEXT, NO_FILE, SourceAnswer
+lazy from .age_files import AGE_HEADERS, decrypt_age_file
 
 _MAX_BYTES: Final = 1 << 24  # bytes
 _ENCRYPTED_VALUE_HINT: Final = (
@@ -51,10 +55,6 @@ class FileSource:
         return f"{self.name} ({self._path})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
-        from factorywager.formats.recognition import detect_format
-
-        from .age_files import AGE_HEADERS
-
         try:
             raw = yield Work(lambda: self._read_bytes(deadline), deadline)
         except NotFoundError:
@@ -78,16 +78,12 @@ class FileSource:
         return SourceAnswer(values, failures)
 
     def _read_bytes(self, deadline: Deadline) -> bytes:
-        from factorywager.system.files.reading import FileKind, read_user_file
-
         real = identify_path(self._path)
         if not is_within(real, identify_path(self._root)) and not self._allowed():
             raise make_untrusted_error(f"{self._path} is outside the project")
         return read_user_file(real, FileKind("a source file", _MAX_BYTES), deadline).raw
 
     def _decrypt(self, deadline: Deadline) -> Flow[bytes]:
-        from .age_files import decrypt_age_file
-
         identity, place = yield from self._identity(deadline)
         if identity is None:
             raise LockedError(
@@ -105,8 +101,6 @@ class FileSource:
 
 
 def _is_encrypted(text: str) -> bool:
-    from factorywager.detection.indirect_values import describe_indirect_value
-
     # dotenvx 3 may still decrypt it in the program's environment, so `stored_ciphertext` decides.
     if text.startswith(DOTENVX_CIPHERTEXT.decode()):
         return False

@@ -5,6 +5,7 @@ from typing import Any, Final, NamedTuple
 
 from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
+lazy from factorywager.stores.openbao.access import read_bao_variable
 
 ISSUERS: Final = {
     "aws": ("AWS", "role"),
@@ -85,8 +86,6 @@ def build_openbao_config(
         path: where the server issues credentials: ``database/creds/ROLE``, or ``openbao://HOST/database/creds/ROLE``.
         request: the data to write to this path; ``None`` if it is read instead.
     """
-    from factorywager.stores.openbao.access import read_bao_variable
-
     if request is None and CREATE_TOKEN_PATH in path:
         request = {}
     return {

@@ -8,6 +8,7 @@ from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.manifest.compiled import ChainItem, Declaration
+lazy from factorywager.flow.gather import Gather
 
 from .source import NO_VALUE, Source, SourceAnswer, SourceAttempt
 
@@ -157,8 +158,6 @@ class ChainSearch:
             if not query.source.may_block or len(slow) == 1:
                 self._record_answer(query, (yield from self._read(query)))
         if len(slow) > 1:
-            from factorywager.flow.gather import Gather
-
             flows = [self._read(query) for query in slow]
             for query, outcome in zip(
                 slow, (yield Gather(flows, self._deadline, "no response from the source")), strict=True

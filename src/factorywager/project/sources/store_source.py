@@ -21,6 +21,9 @@ from factorywager.model.reference import is_reference, parse
 from factorywager.operations import Operations
 from factorywager.operations.follow import read, reject_reserved_service
 from factorywager.project.manifest.compiled import Declaration, Manifest
+lazy from factorywager.operations.tool_credentials import read_password
+lazy from factorywager.project.variable_names import has_other_spelling, prefers_variable_names
+lazy from factorywager.stores.spelling import ignores_case
 
 from .source import SourceAnswer
 
@@ -87,9 +90,6 @@ class StoreSource:
         It is in the same project, or the current value would hide it, and in the selected profile, or other profiles
         would get it too. An app's ``own`` variable never replaces the root's value.
         """
-        from factorywager.project.variable_names import has_other_spelling
-        from factorywager.stores.spelling import ignores_case
-
         refs, variable = self.list_usual_refs(declaration), self._find_other_spelling(declaration)
         for ref in refs:
             existing = ref
@@ -110,8 +110,6 @@ class StoreSource:
         return (yield from self.choose_new_ref(declaration))
 
     def _choose_ref_in_service(self, service: str, declaration: Declaration) -> Flow[Ref]:
-        from factorywager.project.variable_names import prefers_variable_names
-
         variable = self._find_other_spelling(declaration)
         if variable and (yield from prefers_variable_names(self.operations, service)):
             return Ref(service, variable)
@@ -257,8 +255,6 @@ class StoreSource:
             with suppress(NotFoundError):
                 value = yield from read(operations, reference)
         else:
-            from factorywager.operations.tool_credentials import read_password
-
             value = yield from read_password(operations, foreign_entry)
             if value is None:
                 for entry in (yield from operations.list_foreign(foreign_entry)):

@@ -12,6 +12,11 @@ from factorywager.errors import FactoryWagerError, NotFoundError, UnavailableErr
 from factorywager.model import Ref
 from factorywager.project.manifest.compiled import Declaration
 from factorywager.project.team.entries import find_source, list_team_refs
+lazy from factorywager.project.team.file import TeamFileIndex
+lazy from factorywager.project.team.known_copies import list_unrecorded
+lazy from factorywager.stores.provider import find_store_address
+lazy from factorywager.stores.team.access import ForeignFileError
+lazy from factorywager.stores.team.profiles import OutsiderError
 
 from .source import SourceAttempt
 
@@ -20,7 +25,6 @@ if TYPE_CHECKING:
     from factorywager.model.settings import Settings
     from factorywager.project.manifest.compiled import Manifest
     from factorywager.project.project import Project
-    from factorywager.project.team.file import TeamFileIndex
 
     from .search import ChainLookup, ChainSearch
 
@@ -65,8 +69,6 @@ class ProfileEntries:
 
         Somebody without a key or a team file works with values of their own, unless they once had the team's.
         """
-        from factorywager.project.team.known_copies import list_unrecorded
-
         shared = [lookup for lookup in lookups if find_source(self._manifest, lookup.declaration, "team")]
         refs = {lookup.declaration.variable: Ref(lookup.service or "", lookup.declaration.entry) for lookup in shared}
         own = list_unrecorded(store, refs.values()) if isinstance(error, NotFoundError | UnavailableError) else ()
@@ -74,9 +76,6 @@ class ProfileEntries:
 
     @cached_property
     def _index(self) -> TeamFileIndex:
-        from factorywager.project.team.file import TeamFileIndex
-        from factorywager.stores.provider import find_store_address
-
         return TeamFileIndex(find_store_address("team", self._settings) or self._project.locate_team_file())
 
 
@@ -84,8 +83,6 @@ def find_excluding_profile(error: BaseException | None) -> str | None:
     """Return the restricted profile, if an error says that the user is not one of its members."""
     if not isinstance(error, FactoryWagerError) or error.store != "team":
         return None
-    from factorywager.stores.team.profiles import OutsiderError
-
     return error.profile if isinstance(error, OutsiderError) else None
 
 
@@ -113,8 +110,6 @@ def replace_with_team_values(
 
 
 def _is_foreign(error: FactoryWagerError | None) -> bool:
-    from factorywager.stores.team.access import ForeignFileError
-
     return isinstance(error, ForeignFileError)
 
 

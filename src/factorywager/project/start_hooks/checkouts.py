@@ -18,6 +18,7 @@ from factorywager.project.location import MANIFEST_NAME, is_within, may_have_pro
 from factorywager.project.ownership.guard import ServiceGuard, find_ownership
 from factorywager.project.project import Project, load_project
 from factorywager.system.repositories import find_worktree_root, list_search_path
+lazy from factorywager.project.hints import HintBuilder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -43,8 +44,6 @@ def advise_setup(project: Project) -> str:
     """Say how a checkout gets on record. Without its profile, a server would get the example's settings."""
     if not project.manifest.has_selected_profile:
         return "run `fw setup`"
-    from factorywager.project.hints import HintBuilder
-
     return f"run `{HintBuilder(Settings.current()).format_command('setup', project=project)}`"
 
 

@@ -8,6 +8,8 @@ so that the hook still asks after a move, and `fw` can say what to do.
 import os
 import stat
 from typing import Final, NamedTuple
+lazy from glob import escape, glob
+lazy from hashlib import sha256
 
 from factorywager.errors import CorruptError
 from factorywager.model.home import start_hooks_directory
@@ -72,8 +74,6 @@ def find_environment(directory: str) -> str | None:
 
 def find_unrecorded_environment(directory: str) -> str | None:
     """Return a project's environment if it has the hook but this user has no record of that, as in a new home."""
-    from glob import escape, glob
-
     environment = find_environment(directory)
     if environment is None or os.path.lexists(locate_record(environment)):
         return None
@@ -125,14 +125,10 @@ def list_hook_files(site_packages: str) -> list[str]:
 
 
 def list_compiled_files(site_packages: str) -> list[str]:
-    from glob import escape, glob
-
     return glob(os.path.join(escape(site_packages), "__pycache__", f"{MODULE}.*.pyc"))
 
 
 def locate_record(environment: str) -> str:
-    from hashlib import sha256
-
     return os.path.join(start_hooks_directory(), _RECORD_PREFIX + sha256(os.fsencode(environment)).hexdigest()[:32])
 
 

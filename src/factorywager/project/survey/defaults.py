@@ -11,6 +11,7 @@ from itertools import filterfalse, islice
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.location import is_within
+lazy from factorywager.flow.progress import track_search
 
 from .compose import is_compose_file
 from .files import (
@@ -26,6 +27,10 @@ from .files import (
     remove_comments,
 )
 from .scripts.modes import is_test_path
+lazy from .tasks.justfile import list_defaults, read_recipes
+lazy from .tasks.task import ALL_TASKS
+lazy from .tasks.task_tests import is_test_task
+lazy from .tasks.taskfile import prefers_own_values, read_tasks
 
 if TYPE_CHECKING:
     from .tasks.task import Task
@@ -85,9 +90,6 @@ def applies_to_tests(name: str, path: str, directory: str, started: Sequence[Tas
 
 def _has_value_for_tests(name: str, tasks: Sequence[Task], started: Sequence[Task]) -> bool:
     """Whether a file's tasks give tests their own value. If some of them are started, the others do not count."""
-    from .tasks.task import ALL_TASKS
-    from .tasks.task_tests import is_test_task
-
     if any(ALL_TASKS in task.names and name in task.variables for task in tasks):
         return True
     paths = {task.path for task in tasks}
@@ -97,9 +99,6 @@ def _has_value_for_tests(name: str, tasks: Sequence[Task], started: Sequence[Tas
 
 
 def _read_tasks(path: str, text: str) -> list[Task]:
-    from .tasks.justfile import read_recipes
-    from .tasks.taskfile import read_tasks
-
     return read_tasks(path, text) if path.endswith(YAML_SUFFIXES) else read_recipes(path, text)
 
 
@@ -117,14 +116,10 @@ def find_defaults(path: str, directory: str, text: str) -> set[str]:
     if is_compose_file(path, text):
         return _collect_names([_IN_COMPOSE], text)
     if path.endswith(YAML_SUFFIXES):
-        from .tasks.taskfile import prefers_own_values
-
         names = {name for task in _read_tasks(path, text) for name in task.variables}
         return set() if names and prefers_own_values(path) else names
     # If just loads the dotenv file itself, that wins over the default in `env("NAME", "x")`.
     if identify_runner(path) == "just" and "set dotenv-" not in text:
-        from .tasks.justfile import list_defaults
-
         return _collect_names(_IN_SCRIPT, text) | list_defaults(text)
     if not path.endswith(CODE_SUFFIXES):
         return _collect_names(_IN_SCRIPT, text)
@@ -231,8 +226,6 @@ def _is_yaml_data(path: str, text: str) -> bool:
 
 def _list_candidates(top: str, survey: Survey | None) -> Iterator[str]:
     """The files below a folder that may have defaults, breadth-first."""
-    from factorywager.flow.progress import track_search
-
     # The repository's survey may have skipped the folder, or stopped above it.
     if survey is None or survey.is_partial or top not in survey.folders:
         survey = Survey(top)

@@ -8,12 +8,15 @@ from contextlib import suppress
 from functools import cached_property
 from itertools import filterfalse, islice
 from typing import Any, Final
+lazy import json
+lazy from fnmatch import fnmatchcase
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.location import is_within
 from factorywager.system.files.descriptor import is_link
 from factorywager.system.files.reading import convert_to_utf8, decode_file_text, read_file_text, read_regular_file
+lazy from factorywager.formats.structured.json_text import blank_comments
 
 _NOT_SEARCHED: Final = frozenset(
     {"node_modules", "vendor", "venv", "site-packages", "__pycache__", "dist", "build", "target", "coverage"}
@@ -268,8 +271,6 @@ def read_text(path: str, limit: int = MAX_FILE_BYTES) -> str:
 
 def read_json(path: str) -> Any:
     """Return a file's JSON; ``None`` if it is missing or invalid, which the tool that it is for reports."""
-    import json
-
     text = read_text(path, _MAX_JSON_BYTES)
     if not text:
         return None
@@ -277,8 +278,6 @@ def read_json(path: str) -> Any:
         return json.loads(text)
 
     # Bun, Deno, Turborepo and editors accept comments and trailing commas.
-    from factorywager.formats.structured.json_text import blank_comments
-
     with suppress(ValueError, RecursionError):
         return json.loads(blank_comments(text))
     return None
@@ -296,8 +295,6 @@ def decode_text(raw: bytes) -> str:
 
 
 def _extract_code(notebook: bytes) -> bytes:
-    import json
-
     if b"env" not in notebook and b"decouple" not in notebook:  # saves parsing it
         return b""
     try:
@@ -336,8 +333,6 @@ def match_path(path: str, pattern: str) -> bool:
     """Whether a path is one of `LoaderUse.paths`.  A template matches only its exact name."""
     if "*" not in pattern:
         return path == pattern
-    from fnmatch import fnmatchcase
-
     (folder, name), (wanted, names) = os.path.split(path), os.path.split(pattern)
     return folder == wanted and not is_template(name) and fnmatchcase(name, names.replace("[", "[[]"))
 

@@ -8,6 +8,7 @@ import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
+lazy import shutil
 
 from factorywager.model.paths import identify_path
 from factorywager.project.dotenv.syntax.loaders import LOADERS
@@ -61,8 +62,6 @@ def read_started_scripts(argv: Sequence[str], environment: Mapping[str, str]) ->
     """Return the code of a command's program if that is a script, and of the script in ``sh -e ../release.sh``."""
     if not argv:
         return ""
-    import shutil
-
     program = shutil.which(argv[0], path=environment.get("PATH"))
     text = read_text(identify_path(program)) if program else ""
     texts = [text] if text.startswith("#!") else []

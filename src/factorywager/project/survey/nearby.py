@@ -30,6 +30,16 @@ from .files import (
     read_text,
     remove_comments,
 )
+lazy from .compose import is_compose_file
+lazy from .defaults import find_defaults, is_named_by_test_setup, is_served_by_dotenv
+lazy from .loaders.babel_imports import list_only_imported
+lazy from .loaders.search import find_uses
+lazy from .loaders.vite_plus import find_lost_variables, list_task_commands
+lazy from .mode_files import collect_mentions, is_mentioned, is_spelled_out, list_sources
+lazy from .readers import RepositorySurvey
+lazy from .removed_loaders import list_removed_loaders
+lazy from .script_loads import read_scripts
+lazy from .scripts.modes import is_test_path
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.syntax.loaders import DotenvLoader
@@ -72,15 +82,11 @@ class NearbySurvey:
     @cached_property
     def sources(self) -> Sequence[str]:
         """The paths of the code, scripts and configuration above the table's folder, and then below it."""
-        from .mode_files import list_sources
-
         return list(list_sources(self.table.directory, self._top))
 
     @cached_property
     def mentions(self) -> str:
         """The text of the `sources` that mention dotenv files, for `mode_files.is_mentioned`."""
-        from .mode_files import collect_mentions
-
         return collect_mentions(self.table.directory, self._top)
 
     def has_other_app(self) -> bool:
@@ -90,14 +96,10 @@ class NearbySurvey:
 
     def names_mode(self, mode: str | None) -> bool:
         """Whether code or scripts may load the file of a mode."""
-        from .mode_files import is_mentioned
-
         return mode is not None and is_mentioned(mode, self.mentions)
 
     def spells_out_mode(self, mode: str | None) -> bool:
         """Whether code or scripts have the very name of a mode's file, unlike a loader that goes by the mode."""
-        from .mode_files import is_spelled_out
-
         return mode is not None and is_spelled_out(mode, self._code)
 
     def may_have_default(self, name: str) -> bool:
@@ -109,8 +111,6 @@ class NearbySurvey:
         sources = self._configuration | self._tests if in_tests else self._configuration
         if not (paths := [path for path, text in sources.items() if name in text]):
             return []
-        from .defaults import is_named_by_test_setup
-
         return [path for path in paths if is_named_by_test_setup(name, path, self.table.directory, sources[path])]
 
     def find_default_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
@@ -122,8 +122,6 @@ class NearbySurvey:
         sources = self._configuration | self._tests if in_tests else self._configuration
         if not (paths := [path for path, text in sources.items() if name in text]):
             return []
-        from .defaults import find_defaults, is_served_by_dotenv
-
         imported_paths = join_paths(self.table.directory, self.table.files)
         paths = [path for path in paths if may_set_defaults(path) and not is_served_by_dotenv(path, imported_paths)]
         for path in paths:
@@ -134,8 +132,6 @@ class NearbySurvey:
     @cached_property
     def scripts(self) -> Mapping[str, str]:
         """The text of each shell script, makefile and list of tasks, by path."""
-        from .script_loads import read_scripts
-
         return read_scripts(self.table.directory, self._top)
 
     def read_callers(self, loader: DotenvLoader) -> dict[str, str]:
@@ -147,15 +143,10 @@ class NearbySurvey:
 
     def find_literal_reader(self, path: str) -> str | None:
         """Return a file that would misread ``${NAME:-value}`` in a dotenv file. This searches the whole project."""
-        from .readers import RepositorySurvey
-
         return RepositorySurvey(self._top).find_literal_reader(path)
 
     def list_removed_loaders(self) -> list[str]:
         """Return the table's loaders that the project no longer uses. This searches the whole project."""
-        from .readers import RepositorySurvey
-        from .removed_loaders import list_removed_loaders
-
         return list_removed_loaders(self.table, RepositorySurvey(self._top))
 
     def is_only_imported(self, name: str) -> bool:
@@ -168,8 +159,6 @@ class NearbySurvey:
 
     @cached_property
     def _imported_variables(self) -> set[str]:
-        from .loaders.babel_imports import list_only_imported
-
         return list_only_imported(map(read_text, self.sources))
 
     def read_yaml_files(self) -> dict[str, str]:
@@ -191,9 +180,6 @@ class NearbySurvey:
 
     def find_lost_to_cache(self, argv: Sequence[str], folder: str) -> set[str]:
         """Return the variables that the script of ``vp run --cache SCRIPT`` loses. This searches the whole project."""
-        from .loaders.search import find_uses
-        from .loaders.vite_plus import find_lost_variables
-
         survey = Survey(self._top)
         return find_lost_variables(survey, " ".join(argv), folder, find_uses(survey))
 
@@ -201,8 +187,6 @@ class NearbySurvey:
         """Return the Vite+ tasks that a command may start, if any has ``--env-file``. 1.8.5 did not record those."""
         if self._env_file_survey is None:
             return []
-        from .loaders.vite_plus import list_task_commands
-
         return list_task_commands(self._env_file_survey, argv)
 
     @cached_property
@@ -217,8 +201,6 @@ class NearbySurvey:
     @cached_property
     def compose_words(self) -> set[str]:
         """The words in all of the repository's Compose files; none if it is too large to search."""
-        from .compose import is_compose_file
-
         survey = Survey(self._top, WIDE)
         if survey.is_partial:
             return set()
@@ -235,8 +217,6 @@ class NearbySurvey:
 
     @cached_property
     def _code(self) -> str:
-        from .mode_files import collect_mentions
-
         return collect_mentions(self.table.directory, self._top, counts_frameworks=False)
 
     @cached_property
@@ -249,8 +229,6 @@ class NearbySurvey:
 
     @cached_property
     def _tests(self) -> dict[str, str]:
-        from .scripts.modes import is_test_path
-
         paths = (path for path in self.paths if may_set_defaults(path) and is_within(path, self.table.directory))
         tests = (path for path in paths if is_test_path(path, self.table.directory))
         return {path: read_text(path) for path in islice(tests, MAX_SOURCE_FILES)}

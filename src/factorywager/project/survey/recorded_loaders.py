@@ -13,6 +13,8 @@ from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.dotenv.syntax.loaders import LOADERS, DotenvLoader
 
 from .files import list_parents, read_folder, read_text, remove_comments
+lazy from .packages import read_package
+lazy from .scripts.workspaces import list_packages
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -100,8 +102,6 @@ def _identify_tools(name: str, table: DotenvTable, top: str) -> list[str]:
     text = read_text(os.path.join(table.directory, "package.json"))
     if not any(map(text.__contains__, _SIGNS_OF_OTHER_TOOLS[name])):  # so that nothing need be parsed
         return [name]
-    from .packages import read_package
-
     package = read_package(table.directory)
     if name == "dotenv-expand":
         return ["adonis" if "@adonisjs/core" in package.dependencies else name]
@@ -113,9 +113,6 @@ def _has_only_vitest(directory: str) -> bool:
     text = read_text(os.path.join(directory, "package.json"))
     if '"vite"' in text or not ("vitest" in text or _has_config(directory, "vitest")):
         return False
-    from .packages import read_package
-    from .scripts.workspaces import list_packages
-
     for folder in (directory, *list_packages(directory)):
         package = read_package(folder)
         names = {*package.dependencies, *" ".join(package.scripts).split()}

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Final
 from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
 
 from .files import CODE_SUFFIXES, MAX_SOURCE_FILES, PACKAGE_MANAGERS, join_paths, read_text
+lazy from .packages import read_package, read_scripts
+lazy from .scripts.workspaces import list_packages
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -53,8 +55,6 @@ def is_called_in_code(nearby: NearbySurvey, signs: Sequence[str]) -> bool:
 
     Code that starts a package's scripts, as ``execSync("npm test")`` does, may reach it through one of them.
     """
-    from .packages import read_package, read_scripts
-
     directory = nearby.table.directory
     settings = set(read_package(directory).scripts).difference(read_scripts(directory).values())
     paths = [path for path in nearby.sources if path.endswith((*CODE_SUFFIXES, "nodemon.json", ".mocharc.json"))]
@@ -68,8 +68,6 @@ def _read_likely_texts(nearby: NearbySurvey, top: str) -> Iterator[str]:
     directory = nearby.table.directory
     yield from map(read_text, join_paths(directory, _DEPENDENCY_FILES))
     yield _read_manifest_comments(directory)
-
-    from .scripts.workspaces import list_packages
 
     # A workspace's library may load the file for its apps.
     for folder in (top, *list_packages(top)):

@@ -13,6 +13,7 @@ from typing import Final
 from factorywager.model.named_tuple import NamedTuple
 
 from .files import MAX_SOURCE_FILES, NEARBY, Survey, list_parents, read_folder, read_text, remove_comments
+lazy from .loaders.bare_exports import select_rows
 
 _SCRIPT_ENDINGS: Final = (
     ".sh", ".bash", ".zsh", ".mk", "file", "file.dev", "file.yml", "file.yaml", "package.json", "composer.json",
@@ -50,8 +51,6 @@ class ScriptLoad(NamedTuple):
 
     def selects(self, text: str) -> set[str]:
         """Return the variables that it sets, given the file's text. A filter such as ``grep ^DB_`` drops the others."""
-        from .loaders.bare_exports import select_rows
-
         return set(re.findall(r"(?m)^[ \t]*(?:export +)?(\w+)=", "\n".join(select_rows(self.operand, text))))
 
 

@@ -4,6 +4,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, cast
 
 from factorywager.model.operation import Verb
+lazy from factorywager.stores.team.profiles import OutsiderError
+lazy from factorywager.stores.team.rollback import MainBranches
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -12,7 +14,7 @@ if TYPE_CHECKING:
     from factorywager.stores.store import Store, Terms
     from factorywager.stores.team.advice import CheckoutAdvice
     from factorywager.stores.team.checkout import Purpose, Readers, TeamCheckout
-    from factorywager.stores.team.rollback import BranchVersion, MainBranches
+    from factorywager.stores.team.rollback import BranchVersion
     from factorywager.stores.team.store import TeamStore
 
 
@@ -69,8 +71,6 @@ def find_readers(team: Operations, service: str) -> Flow[Readers]:
 
 def is_outsider(team: Operations, service: str) -> Flow[bool]:
     """Whether a service is in a restricted profile, of which the user is no member."""
-    from factorywager.stores.team.profiles import OutsiderError
-
     if (yield from find_readers(team, service)).profile:
         try:
             yield from team.list(service)
@@ -85,8 +85,6 @@ def _ask_checkout[T](team: Operations, ask: Callable[[TeamCheckout, Terms], Flow
 
 
 def _ask_main_branches[T](team: Operations, ask: Callable[[MainBranches, Terms], Flow[T]]) -> Flow[T]:
-    from factorywager.stores.team.rollback import MainBranches
-
     def ask_store(store: Store, terms: Terms) -> Flow[T]:
         return ask(cast("TeamStore", store).open_main_branches(MainBranches), terms)
 

@@ -5,13 +5,13 @@ from typing import TYPE_CHECKING, cast
 from factorywager.errors import FactoryWagerError
 from factorywager.model.operation import Verb
 from factorywager.project.manifest.deployed_profiles import is_deployed_profile
+lazy from factorywager.stores.team.profiles import ProfileKeyError
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.resolver import Resolver
     from factorywager.project.sources.store_source import StoreSource
     from factorywager.stores.store import Store, Terms
-    from factorywager.stores.team.profiles import ProfileKeyError
     from factorywager.stores.team.store import TeamStore
 
 
@@ -39,7 +39,6 @@ def _try_main_file(resolver: Resolver) -> Flow[ProfileKeyError | None]:
     name = next((name for name, keys in resolver.manifest.sources.items() if keys["kind"] == "team"), None)
     if name is None:
         return None
-    from factorywager.stores.team.profiles import ProfileKeyError
 
     def check(store: Store, terms: Terms) -> Flow[None]:
         return cast("TeamStore", store).admin.check_key(terms)

@@ -12,6 +12,8 @@ from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
 from factorywager.project.location import LOCAL_MANIFEST_NAME
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+lazy from factorywager.project.dotenv.layout import DotenvLayout
+lazy from factorywager.project.dotenv.misfiled import find_misfiled
 
 from . import overrides
 from .entries import find_source
@@ -112,9 +114,6 @@ def _find_undeclared(manifest: Manifest, own: Operations, refs: Collection[Ref])
 
 def _find_misfiled(manifest: Manifest) -> dict[Ref, str]:
     """Return the default profile's entries that are from a file such as ``.env.prod.db``, each with that file."""
-    from factorywager.project.dotenv.layout import DotenvLayout
-    from factorywager.project.dotenv.misfiled import find_misfiled
-
     paths = {}
     for table in manifest.dotenvs:
         for misfiled in find_misfiled(DotenvLayout(table, table.directory)):

@@ -26,6 +26,7 @@ from factorywager.running.exports.managers import (
     describe_steam_seed,
 )
 from factorywager.running.exports.seeds import find_seed
+lazy from factorywager.running.pass_export import PassExporter
 
 from .export_file import write_output
 
@@ -107,8 +108,6 @@ def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[
 
 
 def _export_to_pass(session: Session) -> Result[Any]:
-    from factorywager.running.pass_export import PassExporter
-
     exporter = PassExporter()
     count, skipped, altered = 0, [], []
     for ref, value, _, reason in _read_entries(session):

@@ -4,6 +4,10 @@ from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError
 from factorywager.flow import Deadline
+lazy from factorywager.system.files.leftovers import remove_leftovers
+lazy from factorywager.system.files.modes import warn_unless_private
+lazy from factorywager.system.files.writing import create_atomically, write_atomically
+lazy from factorywager.system.git import is_committable
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -17,10 +21,6 @@ def write_output(session: Session, options: Options, text: str) -> None:
     Raises:
         ConflictError: it exists, and ``--force`` was not given.
     """
-    from factorywager.system.files.leftovers import remove_leftovers
-    from factorywager.system.files.modes import warn_unless_private
-    from factorywager.system.files.writing import create_atomically, write_atomically
-
     assert options.output is not None
     raw = text.encode("utf-8", "backslashreplace")
     with remove_leftovers(options.output):
@@ -37,7 +37,5 @@ def write_output(session: Session, options: Options, text: str) -> None:
 
 
 def _warn_if_committable(session: Session, path: str) -> None:
-    from factorywager.system.git import is_committable
-
     if session.run(is_committable(path, Deadline(session.operations.timeout))):
         session.output.warning(f"git does not ignore {path}, which has plaintext secrets; do not commit it")

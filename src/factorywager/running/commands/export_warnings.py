@@ -4,6 +4,8 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from factorywager.cli.project.origin_warnings import is_default_profile, report_origins
+lazy from factorywager.project.dotenv.checks.deployed_files import describe_expanding_lines, describe_overriding_lines
+lazy from factorywager.project.dotenv.syntax.loaders import keeps_escaped_dollar
 
 from .export_guards import reject_cut_values
 
@@ -50,8 +52,6 @@ def check_deployed_lines(
     """Name the committed dotenv lines that may spoil an exported secret on a server; see `reject_cut_values`."""
     if is_default_profile(resolver) or not resolver.manifest.dotenvs:
         return
-    from factorywager.project.dotenv.checks.deployed_files import describe_expanding_lines, describe_overriding_lines
-
     with_dollar = [name for name in secret if "$" in values.get(name, "")]
     if format_name in _ENVIRONMENT_FORMATS:
         reject_cut_values(session, resolver, {name: values[name] for name in with_dollar if name not in named})
@@ -69,8 +69,6 @@ def describe_kept_escapes(resolver: Resolver, values: Mapping[str, str]) -> list
     with_dollar = [name for name, value in values.items() if "$" in value]
     if not with_dollar or not resolver.manifest.dotenvs:
         return []
-    from factorywager.project.dotenv.syntax.loaders import keeps_escaped_dollar
-
     titles: set[str] = set()
     for layout in resolver.dotenv.layouts:
         titles.update(loader.title for loader in layout.loaders if keeps_escaped_dollar(loader))

@@ -27,6 +27,22 @@ from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError
 from factorywager.flow import Deadline
 from factorywager.model.plurals import format_count
 from factorywager.running.template import TemplateError, TemplateSlot, parse_template, render_template
+lazy from factorywager.formats.document import describe_encoding_error
+lazy from factorywager.model.reference import is_reference
+lazy from factorywager.model.reference import parse as parse_reference
+lazy from factorywager.project.delivery import list_deliverable
+lazy from factorywager.project.manifest.problem import suggest_similar
+lazy from factorywager.project.outcome import reveal_and_wipe
+lazy from factorywager.project.sources.bulk import read_references
+lazy from factorywager.running.redirection import warn_of_emptied_input
+lazy from factorywager.running.selection import collect_blanks
+lazy from factorywager.system.files.leftovers import remove_leftovers
+lazy from factorywager.system.files.modes import warn_unless_private
+lazy from factorywager.system.files.reading import FileKind, read_user_file
+lazy from factorywager.system.files.writing import check_can_write, write_atomically
+lazy from factorywager.system.git import reject_tracked
+
+lazy from .export_guards import check_injected
 
 if TYPE_CHECKING:
     from .documents import Injected
@@ -51,8 +67,6 @@ def run(session: Session, options: Options) -> Result[Injected]:
     if options.output is not None:
         _reject_overwriting_template(options.template, options.output)
     if options.output is not None and not options.force:
-        from factorywager.system.git import reject_tracked
-
         reject_tracked(options.output)
 
     parts = _read_template(options)
@@ -61,10 +75,6 @@ def run(session: Session, options: Options) -> Result[Injected]:
     text = render_template(parts, values)
 
     if options.output is not None:
-        from factorywager.system.files.leftovers import remove_leftovers
-        from factorywager.system.files.modes import warn_unless_private
-        from factorywager.system.files.writing import check_can_write, write_atomically
-
         if options.dry_run:
             check_can_write(options.output)
         else:
@@ -111,15 +121,11 @@ def _reject_overwriting_template(template: str, output: str) -> None:
 
 
 def _read_template(options: Options) -> list[str | TemplateSlot]:
-    from factorywager.system.files.reading import FileKind, read_user_file
-
     name = options.template if options.template != "-" else "standard input"
     raw = read_user_file(options.template, FileKind("a template", _MAX_TEMPLATE_BYTES), Deadline(options.timeout)).raw
     try:
         return parse_template(raw.decode())
     except UnicodeDecodeError:
-        from factorywager.formats.document import describe_encoding_error
-
         what, hint = describe_encoding_error(raw)
         raise CorruptError(f"{name}: {what}", hint=hint) from None
     except TemplateError as error:
@@ -127,9 +133,6 @@ def _read_template(options: Options) -> list[str | TemplateSlot]:
 
 
 def _resolve_values(session: Session, options: Options, slots: list[TemplateSlot]) -> dict[str, str]:
-    from factorywager.model.reference import is_reference
-    from factorywager.model.reference import parse as parse_reference
-
     variables = list(dict.fromkeys(slot.target for slot in slots if not is_reference(slot.target)))
     session.allow_protected()
     session.unlocker.expect_refs(
@@ -142,14 +145,6 @@ def _resolve_values(session: Session, options: Options, slots: list[TemplateSlot
 def _resolve_variables(
     session: Session, options: Options, slots: list[TemplateSlot], variables: list[str]
 ) -> dict[str, str]:
-    from factorywager.project.delivery import list_deliverable
-    from factorywager.project.manifest.problem import suggest_similar
-    from factorywager.project.outcome import reveal_and_wipe
-    from factorywager.running.redirection import warn_of_emptied_input
-    from factorywager.running.selection import collect_blanks
-
-    from .export_guards import check_injected
-
     manifest = current.project(session).manifest
     current.resolver(session).destination = "file"
     if not manifest.declarations.keys() >= {*variables}:  # the others are settings
@@ -194,9 +189,6 @@ def _resolve_variables(
 
 
 def _resolve_references(session: Session, options: Options, slots: list[TemplateSlot]) -> dict[str, str]:
-    from factorywager.model.reference import parse as parse_reference
-    from factorywager.project.sources.bulk import read_references
-
     wanted = {slot.target: parse_reference(slot.target) for slot in slots}
     answer = session.run(read_references(session.operations, wanted.values()))
     values = {}

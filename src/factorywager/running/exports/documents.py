@@ -4,6 +4,7 @@ import json
 import re
 from collections.abc import Mapping
 from typing import Final
+lazy from unicodedata import is_normalized
 
 from .export import ExportFormat, build_export_error
 from .quoting import join_lines
@@ -65,8 +66,6 @@ def _quote_hcl(name: str, value: str) -> str:
 
     Terraform composes letters and their accents, as Unicode's form NFC has them.
     """
-    from unicodedata import is_normalized
-
     if not is_normalized("NFC", value):
         raise build_export_error(name, "Unicode text that is not NFC-normalized", "a Terraform variables file")
     written = _NOT_HCL.sub(lambda match: _ESCAPES.get(match[0]) or f"\\u{ord(match[0]):04x}", value)

@@ -10,6 +10,7 @@ inherit that, so it gets the previous value from `fw` (`ShellHook.restore`).
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
+lazy from json import dumps
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.powershell import quote_powershell
@@ -346,8 +347,6 @@ def _build_eval_hook(script: str, templates: _ShellTemplates) -> ShellHook:
 
 
 def _format_step(name: str, value: object) -> str:
-    from json import dumps
-
     return dumps({name: value}) + "\n"
 
 

@@ -8,6 +8,10 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final
+lazy import csv
+lazy from html import escape
+lazy from io import StringIO
+lazy from uuid import uuid4
 
 from factorywager.formats.password_managers.keepass_placeholders import has_placeholder
 from factorywager.model.named_tuple import NamedTuple
@@ -69,8 +73,6 @@ def _group_by_service(entries: Sequence[ExportedEntry]) -> Mapping[str, list[Exp
 
 def _write_bitwarden(entries: Sequence[ExportedEntry]) -> str:
     """Logins in a folder for each service; a value that is too long for a password becomes a note."""
-    from uuid import uuid4
-
     folders = {service: str(uuid4()) for service in _group_by_service(entries)}
     items = []
     for entry in entries:
@@ -106,9 +108,6 @@ def describe_steam_seed(entry: ExportedEntry) -> str | None:
 
 def _write_onepassword(entries: Sequence[ExportedEntry]) -> str:
     """A table of logins, whose columns the importer finds by their names."""
-    import csv
-    from io import StringIO
-
     text = StringIO()
     table = csv.writer(text)
     table.writerow(("Title", "Website", "Username", "Password", "Notes", "OTPAuth"))
@@ -155,8 +154,6 @@ def _describe_keepass_change(entry: ExportedEntry) -> str | None:
 
 
 def _escape_xml(text: str) -> str:
-    from html import escape
-
     return escape(text, quote=False).replace("\r", "&#13;")
 
 

@@ -6,6 +6,7 @@ variable, the profile's section for the service, then the profile itself.
 
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
+lazy from configparser import Error, RawConfigParser
 
 # How a partition's regions begin, its domain, that of endpoints with IPv6 (botocore, partitions.json), and the region
 # that has its IAM (the same, endpoint-rule-set of iam)
@@ -60,8 +61,6 @@ class AwsConfig(NamedTuple):
 
 def parse_aws_config(text: str, profile: str) -> AwsConfig:
     """A profile's settings in ``~/.aws/config``; none if it is not such a file."""
-    from configparser import Error, RawConfigParser
-
     parser = RawConfigParser(default_section="", strict=False)
     try:
         parser.read_string(text)

@@ -8,6 +8,7 @@ import hmac
 from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Final
+lazy from urllib.parse import quote
 
 from factorywager.model.named_tuple import NamedTuple
 
@@ -71,8 +72,6 @@ def build_canonical_request(method: str, path: str, query: str, headers: Mapping
 
 def canonicalize_path(path: str) -> str:
     """A URL's path as all services but S3 want it signed: escaped once more, without dots and repeated slashes."""
-    from urllib.parse import quote
-
     kept: list[str] = []
     for segment in path.split("/"):
         if segment == "..":

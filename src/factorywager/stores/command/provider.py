@@ -2,13 +2,17 @@
 
 import os
 from typing import TYPE_CHECKING, Any, Final
+lazy import tomllib
 
 from factorywager.errors import ArgumentValueError
 from factorywager.model.home import config_directory, is_in_closed_home
 from factorywager.stores.provider import BUILT_IN_NAMES
 from factorywager.system.files.reading import FileKind, read_trusted_file
+lazy from factorywager.formats.document import describe_encoding_error
+lazy from factorywager.formats.structured.toml_text import describe_toml_error
 
 from .config import StoreCommands, parse_store_commands
+lazy from .store import CommandStore, ListingStore
 
 if TYPE_CHECKING:
     from factorywager.model.settings import Settings
@@ -29,8 +33,6 @@ class CommandProvider:
         self._commands = commands
 
     def open(self, settings: Settings) -> Store:
-        from .store import CommandStore, ListingStore
-
         return (CommandStore if self._commands.list is None else ListingStore)(self.name, self._commands)
 
 
@@ -48,14 +50,9 @@ def load_command_providers() -> dict[str, CommandProvider]:
     if raw is None:
         return {}
     FileKind(FILE, _MAX_FILE_SIZE).check_size(path, len(raw))
-    import tomllib
-
     try:
         tables: dict[str, Any] = tomllib.loads(raw.decode("utf-8-sig"))
     except (ValueError, RecursionError) as error:
-        from factorywager.formats.document import describe_encoding_error
-        from factorywager.formats.structured.toml_text import describe_toml_error
-
         tables = {}
         what = (
             ": ".join(describe_encoding_error(raw))

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
+lazy from hashlib import blake2b
 
 from factorywager.errors import UnavailableError
 from factorywager.model.locked import LockedBuffer
@@ -64,8 +65,6 @@ class Credential(ctypes.Structure):
 
     def fingerprint(self, key: bytes) -> int:
         """A number that changes with every write; the time alone may be the same for two."""
-        from hashlib import blake2b
-
         blob = (ctypes.c_char * self.blob_size).from_address(self.blob) if self.blob else b""
         return hash((self.written, blake2b(blob, key=key, digest_size=16).digest()))
 

@@ -1,6 +1,7 @@
 """Convert between secrets and Windows credentials, and reject credentials that belong to something else."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
+lazy import datetime
 
 from factorywager.errors import ConflictError, CorruptError, TooLongError
 from factorywager.model import Ref, Secret
@@ -8,9 +9,6 @@ from factorywager.model.locked import LockedBuffer
 
 from .advapi import GENERIC, MAX_BLOB_SIZE, MAX_TARGET_LENGTH, MAX_USER_LENGTH, Credential
 from .translate import STORE, USE_VAULT_HINT
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 # what python-keyring writes into every credential of its own (keyring.backends.Windows)
 KEYRING_COMMENT: Final = "Stored using python-keyring"
@@ -118,10 +116,8 @@ def _count_utf16_units(text: str) -> int:
     return len(text.encode("utf-16-le")) // 2
 
 
-def convert_filetime(written: int) -> datetime | None:
+def convert_filetime(written: int) -> datetime.datetime | None:
     """A FILETIME (units of 100 ns since 1601) as a time; ``None`` for 0."""
     if not written:
         return None
-    from datetime import UTC, datetime, timedelta
-
-    return datetime(1601, 1, 1, tzinfo=UTC) + timedelta(microseconds=written // 10)
+    return datetime.datetime(1601, 1, 1, tzinfo=datetime.UTC) + datetime.timedelta(microseconds=written // 10)

@@ -11,12 +11,15 @@ from factorywager.errors import ArgumentValueError, ConflictError, CorruptError,
 from factorywager.flow import Deadline, Flow, Work
 from factorywager.model import Foreign, Info, Ref, Secret
 from factorywager.stores.store import Option, Options, Terms
+lazy from factorywager.model.partial_values import PartialValues
+lazy from factorywager.stores.snapshots import SnapshotWatch
 
 from . import advapi, entry
 from .translate import STORE, translate
+lazy from .examine import examine
+lazy from .foreign import delete_foreign, list_foreign, read_foreign
 
 if TYPE_CHECKING:
-    from factorywager.model.partial_values import PartialValues
     from factorywager.stores.abilities import Diagnosis, Watch
     from factorywager.stores.snapshots import Snapshot
 
@@ -106,7 +109,6 @@ class CredentialManagerStore:
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[PartialValues[Secret]]:
         """One call for a whole service; for some names, one call each, all on one worker thread."""
-        from factorywager.model.partial_values import PartialValues
 
         def act() -> PartialValues[Secret]:
             values: PartialValues[Secret] = PartialValues()
@@ -142,8 +144,6 @@ class CredentialManagerStore:
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         """Poll, because Windows does not report changes. Each poll reads all credentials, then wipes their values."""
-        from factorywager.stores.snapshots import SnapshotWatch
-
         key = os.urandom(16)  # so that a fingerprint reveals nothing about the value
 
         def act() -> Snapshot:
@@ -158,8 +158,6 @@ class CredentialManagerStore:
         return watch
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
-        from .examine import examine
-
         return examine(self.reach(terms), self.list(None, terms))
 
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
@@ -175,18 +173,12 @@ class CredentialManagerStore:
     # --- entries of other programs -----------------------------------------------------------------------
 
     def list_foreign(self, service: str | None, terms: Terms) -> Flow[ForeignEntries]:
-        from .foreign import list_foreign
-
         return _run_on_worker(lambda: list_foreign(service), terms)
 
     def get_foreign(self, wanted: Foreign, terms: Terms) -> Flow[Secret | None]:
-        from .foreign import read_foreign
-
         return _run_on_worker(lambda: read_foreign(wanted), terms)
 
     def delete_foreign(self, wanted: Foreign, terms: Terms) -> Flow[bool]:
-        from .foreign import delete_foreign
-
         return _run_on_worker(lambda: delete_foreign(wanted), terms)
 
 

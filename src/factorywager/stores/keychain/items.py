@@ -11,7 +11,8 @@ first match only (Apple's Security-61901, ``SecItem.cpp``).  So changes go throu
 
 from collections.abc import Iterator
 from ctypes import byref, c_uint32, c_void_p
-from typing import TYPE_CHECKING, Final
+from typing import Final
+lazy import datetime
 
 from factorywager.errors import StoreError
 from factorywager.model import Info, Ref, Secret
@@ -29,9 +30,6 @@ from .translate import (
     check_status,
     translate,
 )
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 Infos = list[Info]  # inside the class, `list` is a method
 Paths = list[str]
@@ -224,13 +222,13 @@ class KeychainItems:
             modified = self._read_date(pool, cf.CFDictionaryGetValue(item, constant("kSecAttrModificationDate")))
             yield Info(pool.read_text(service), pool.read_text(name), STORE, created, modified)
 
-    def _read_date(self, pool: ReleasePool, date: int | None) -> datetime | None:
+    def _read_date(self, pool: ReleasePool, date: int | None) -> datetime.datetime | None:
         """A CFDate as a time; it counts seconds since 2001 (CFDate.h)."""
         if not pool.is_a(date, "CFDate"):
             return None
-        from datetime import UTC, datetime, timedelta
-
-        return datetime(2001, 1, 1, tzinfo=UTC) + timedelta(seconds=self._frameworks.cf.CFDateGetAbsoluteTime(date))
+        return datetime.datetime(2001, 1, 1, tzinfo=datetime.UTC) + datetime.timedelta(
+            seconds=self._frameworks.cf.CFDateGetAbsoluteTime(date)
+        )
 
 
 def _create_unrestricted_access(pool: ReleasePool, frameworks: Frameworks, ref: Ref) -> int:

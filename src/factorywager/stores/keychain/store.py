@@ -12,6 +12,7 @@ from factorywager.stores.store import Option, Options, Terms
 from . import frameworks
 from .items import KeychainItems, find_default_keychain
 from .translate import NOT_THE_OWNER, STORE, format_delete_command
+lazy from .examine import examine
 
 if TYPE_CHECKING:
     from factorywager.stores.abilities import Diagnosis
@@ -91,8 +92,6 @@ class KeychainStore:
         return "found a default keychain"
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
-        from .examine import examine
-
         return examine(lambda check: self._run_with_frameworks(check, terms))
 
     def close(self) -> None:

@@ -20,6 +20,7 @@ from .paths import decode_ref, encode_folder
 from .responses import VALUE_FIELD, OpenBaoResponse, parse_names
 from .session import OpenBaoSession
 from .translate import STORE, make_too_long_error, translate
+lazy from .examine import examine
 
 # The server's default limit, in bytes. It rejects a longer request before reading it, so the response may be lost.
 _MAX_REQUEST_SIZE: Final = 32 << 20
@@ -65,8 +66,6 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
         self._session.close()
 
     def examine(self, terms: Terms) -> Flow[builtins.list[Diagnosis]]:
-        from .examine import examine
-
         return (yield from examine(self._session, self._place, self.version, terms))
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:

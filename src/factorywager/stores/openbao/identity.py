@@ -14,6 +14,7 @@ from .access import build_login_request, find_wrapping_token, read_bao_variable
 from .responses import OpenBaoResponse
 from .saved_token import find_saved_token
 from .translate import STORE, translate
+lazy from .wrapping import unwrap_token
 
 _RENEW: Final = "auth/token/renew-self"
 _RENEW_FRACTION: Final = 2 / 3  # the part of its lifetime after which a token is renewed, as in OpenBao's agent
@@ -90,8 +91,6 @@ class OpenBaoIdentity:
         request = build_login_request(self._environment)
         body = {} if request is None else dict(request.body)
         if (wrapped := find_wrapping_token(self._environment)) is not None:
-            from .wrapping import unwrap_token
-
             unwrapped = yield from unwrap_token(self._post, wrapped, terms)
             if (token := self._accept_token(unwrapped)) is not None:
                 return token

@@ -12,6 +12,8 @@ from factorywager.model.home import user_home
 from factorywager.model.paths import identify_path
 from factorywager.model.settings import PREFIX
 from factorywager.system.files.private import read_private
+lazy from factorywager.system.files.reading import FileKind, read_user_file
+lazy from factorywager.system.processes import Command, ProcessResult, RunProcess
 
 from .access import MAX_TOKEN_SIZE, read_bao_variable
 from .translate import STORE
@@ -89,8 +91,6 @@ def _read_helper_setting(path: str, deadline: Deadline) -> str:
 
 
 def _run_helper(helper: str, address: str, deadline: Deadline) -> Flow[str]:
-    from factorywager.system.processes import Command, ProcessResult, RunProcess
-
     environment = {name: text for name, text in os.environ.items() if not name.startswith(f"{PREFIX}VAULT_")}
     environment |= {"BAO_ADDR": address, "VAULT_ADDR": address}
     # Through the shell, as `bao` does, a script needs no #! line.
@@ -111,8 +111,6 @@ def _read_file(path: str, deadline: Deadline) -> str:
     """A file's text; empty if there is no such file, as for the CLIs."""
     if path == os.devnull or not os.path.exists(path):
         return ""
-    from factorywager.system.files.reading import FileKind, read_user_file
-
     kind = FileKind("a token or a CLI configuration", _MAX_FILE_SIZE, hint="specify a file, or set VAULT_TOKEN")
     return read_user_file(os.path.join(os.curdir, path) if path == "-" else path, kind, deadline).raw.decode(
         errors="replace"

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
+lazy import datetime
 
 from factorywager.errors import AmbiguousError, CorruptError, LockedError, PlatformError
 from factorywager.flow import Deadline, Flow
@@ -19,8 +20,6 @@ from .states import MAX_CACHED_PATH_ATTEMPTS
 from .translate import STORE, StaleSessionError, VanishedError, check_reply
 
 if TYPE_CHECKING:
-    from datetime import datetime
-
     from factorywager.errors import StoreError
 
 
@@ -341,7 +340,7 @@ def _is_locked(reply: IncomingMessage) -> bool:
         return False
 
 
-def convert_timestamp(seconds: int) -> datetime | None:
+def convert_timestamp(seconds: int) -> datetime.datetime | None:
     """An item's time, aware and in UTC; ``None`` if the daemon keeps none.
 
     Args:
@@ -349,9 +348,7 @@ def convert_timestamp(seconds: int) -> datetime | None:
     """
     if seconds == 0:
         return None
-    from datetime import UTC, datetime
-
     try:
-        return datetime.fromtimestamp(seconds, UTC)
+        return datetime.datetime.fromtimestamp(seconds, datetime.UTC)
     except ValueError, OverflowError, OSError:  # out of range
         return None

@@ -15,6 +15,7 @@ from . import messages as api
 from .connection import KeyringConnection
 from .states import COOL_DOWN, PROMPT_TRANSITIONS, PromptEvent, PromptState
 from .translate import STORE, StaleSessionError, check_reply
+lazy from .kwallet import is_open
 
 UNLOCK_HINT = (
     "log in to your desktop or unlock the keyring in its app, then try again; without a desktop, use the "
@@ -162,8 +163,6 @@ def _unlocks_silently(connection: KeyringConnection, objects: Sequence[str], ter
     """
     if not connection.daemon.unlocks_by_prompt:
         return False
-    from .kwallet import is_open
-
     for collection in set(map(api.collection_of, objects)):
         if not (yield from is_open(connection, collection, terms.deadline)):
             return False

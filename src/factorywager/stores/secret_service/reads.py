@@ -7,20 +7,19 @@ already been sent: that reply may predate a change that the second reader knows 
 
 import threading
 from typing import TYPE_CHECKING, Any
+lazy import asyncio
 
 from factorywager.errors import DeadlineError, LockedError, StoreError, again
 from factorywager.flow import Deadline, Request
 from factorywager.system.bus.connection import NO_RESPONSE_MESSAGE, Bus
 from factorywager.system.bus.wire.message import MethodCall
 from factorywager.system.bus.wire.received import IncomingMessage
+lazy from factorywager.flow.wakeup import Wakeup
 
 from . import messages as api
 from .translate import StaleSessionError, VanishedError, check_reply
 
 if TYPE_CHECKING:
-    import asyncio
-
-    from factorywager.flow.wakeup import Wakeup
     from factorywager.system.bus.asynchronous import AsyncBus
 
 # Secrets in one reply: 128 MiB, the largest message (D-Bus Specification), if each has a mebibyte.
@@ -109,10 +108,6 @@ class ReadBatcher:
 
     async def read_on_loop(self, path: str, deadline: Deadline) -> api.EncryptedValue | None:
         """Read an item. The first reader in a loop iteration schedules one call for all readers in it."""
-        import asyncio
-
-        from factorywager.flow.wakeup import Wakeup
-
         loop = asyncio.get_running_loop()
         if not self._waiting:
             self._until = deadline

@@ -9,12 +9,11 @@ decrypted into is the first place that holds it in the clear.
 
 import os
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from factorywager.model.locked import LockedBuffer
 
-if TYPE_CHECKING:
-    from .session_key import SessionKey
+lazy from .session_key import SessionKey
 
 ALGORITHM: Final = "dh-ietf1024-sha256-aes128-cbc-pkcs7"
 
@@ -111,6 +110,4 @@ def _derive_key(public: int, exponent: int) -> SessionKey:
 
 def load_ciphers() -> type[SessionKey]:
     """Import the ciphers. This takes a fifth of a command's time, so do it while the daemon computes its key."""
-    from .session_key import SessionKey
-
     return SessionKey

@@ -14,6 +14,14 @@ from .conversation import Conversation, drop_if_truncated, run_conversation
 from .items import SearchResult, choose_items, delete_item, read_by_cached_path, read_entry, search
 from .prompts import DaemonPrompts
 from .translate import STORE, StaleSessionError, VanishedError
+lazy from .bulk import delete_names, read_service
+lazy from .changes import SignalStamps
+lazy from .examine import examine
+lazy from .foreign import delete_foreign, list_foreign, read_foreign
+lazy from .kwallet import needs_autosave, wait_for_autosave
+lazy from .listing import list_matching, list_modified, list_named, list_selected, list_service, list_undated
+lazy from .watch import ItemWatch
+lazy from .writes import check_writes, write_each
 
 if TYPE_CHECKING:
     from factorywager.flow.progress import OnProgress
@@ -116,15 +124,11 @@ class SecretServiceStore:
         return self._run(act, terms)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
-        from .bulk import read_service
-
         return self._run(lambda conversation: read_service(conversation, service, names), terms)
 
     def set_each(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[dict[str, StoreError | None]]:
-        from .writes import write_each
-
         def act(conversation: Conversation) -> Flow[dict[str, StoreError | None]]:
             outcomes = yield from write_each(conversation, service, values, acknowledged)
             if any(outcomes.values()):
@@ -145,13 +149,10 @@ class SecretServiceStore:
         return outcomes
 
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
-        from .bulk import delete_names
-
         return self._run(lambda conversation: delete_names(conversation, service, names), terms)
 
     def wait_until_saved(self, terms: Terms, progress: OnProgress) -> Flow[None]:
         """See `stores.saving`."""
-        from .kwallet import needs_autosave, wait_for_autosave
 
         def act(conversation: Conversation) -> Flow[None]:
             if (yield from needs_autosave(conversation.connection, terms.deadline)):
@@ -160,18 +161,13 @@ class SecretServiceStore:
         return self._run(act, terms)
 
     def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        from .writes import check_writes
-
         return self._run(lambda conversation: check_writes(conversation, service, values), terms)
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
-        from .watch import ItemWatch
-
         return self._run(lambda conversation: ItemWatch.start(conversation, service), terms)
 
     def stamps(self, terms: Terms) -> Flow[Stamps | None]:
         """``None`` if the daemon's signals cannot be relied on to report every change."""
-        from .changes import SignalStamps
 
         def act(conversation: Conversation) -> Flow[Stamps | None]:
             if not conversation.connection.daemon.signals_before_reply:
@@ -182,56 +178,36 @@ class SecretServiceStore:
         return self._run(act, terms)
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
-        from .examine import examine
-
         return (yield from examine(self._connections, terms))
 
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
-        from .listing import list_service
-
         return self._run(lambda conversation: list_service(conversation, service), terms)
 
     def list_undated(self, terms: Terms) -> Flow[Infos]:
-        from .listing import list_undated
-
         return self._run(list_undated, terms)
 
     def list_selected(self, accepts: Callable[[str], bool], names: Collection[str], terms: Terms) -> Flow[Infos]:
-        from .listing import list_selected
-
         return self._run(lambda conversation: list_selected(conversation, accepts, names), terms)
 
     def list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[Infos]:
         """Like `list`, for the entries with these names."""
-        from .listing import list_named
-
         return self._run(lambda conversation: list_named(conversation, service, names), terms)
 
     def list_modified(self, service: str, terms: Terms) -> Flow[Infos]:
         """Like `list`, and faster, but the dates of creation may be missing."""
-        from .listing import list_modified
-
         return self._run(lambda conversation: list_modified(conversation, service), terms)
 
     def list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[Infos]:
         """List the entries with accepted names, faster than `list`.  If there is only one, it has no dates."""
-        from .listing import list_matching
-
         return self._run(lambda conversation: list_matching(conversation, service, accepts), terms)
 
     def list_foreign(self, service: str | None, terms: Terms) -> Flow[ForeignEntries]:
-        from .foreign import list_foreign
-
         return self._run(lambda conversation: list_foreign(conversation, service), terms)
 
     def get_foreign(self, wanted: Foreign, terms: Terms) -> Flow[Secret | None]:
-        from .foreign import read_foreign
-
         return self._run(lambda conversation: read_foreign(conversation, wanted), terms)
 
     def delete_foreign(self, wanted: Foreign, terms: Terms) -> Flow[bool]:
-        from .foreign import delete_foreign
-
         return self._run(lambda conversation: delete_foreign(conversation, wanted), terms)
 
     def _run[T](self, act: Callable[[Conversation], Flow[T]], terms: Terms) -> Flow[T]:

@@ -2,6 +2,7 @@
 
 from functools import lru_cache
 from typing import Final
+lazy import re
 
 from factorywager.errors import TooLongError
 from factorywager.model import Ref, Secret
@@ -76,8 +77,6 @@ def _choose_content_type(daemon: KeyringDaemon, value: Secret) -> str:
         if daemon.strips_bom and view[:3] == "\ufeff".encode():
             return _BYTES
         if daemon.expands_placeholders:
-            import re
-
             if re.search(_PLACEHOLDER, view):
                 return _BYTES
     return _TEXT
@@ -85,8 +84,6 @@ def _choose_content_type(daemon: KeyringDaemon, value: Secret) -> str:
 
 def has_field_reference(ref: Ref, value: Secret) -> bool:
     """Whether KeePassXC rejects an entry, because its label or its value could refer to another entry's field."""
-    import re
-
     with value.bytes as view:
         return any(re.search(_FIELD_REFERENCE, text) for text in (str(ref).encode(), view))
 

@@ -14,6 +14,7 @@ from .file import STORE, TeamFileContents, TeamLine
 from .main_access import MainAccess
 from .profile_access import ProfileAccess
 from .store import TeamStore, find_line
+lazy from .last_values import find_last_value
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -94,8 +95,6 @@ class BranchStore(TeamStore):
         """
         line = find_line(opened, ref)
         if line is None:
-            from .last_values import find_last_value
-
             paths: Sequence[str] = (yield from self._access.select(ref.service, terms)).entry_paths
             line = yield Work(lambda: find_last_value(opened, ref, checkout, self.branch, paths), terms.deadline)
             assert line is not None

@@ -7,6 +7,15 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.system.files.reading import may_be_planted
 from factorywager.system.repositories import find_worktree_root
+lazy from factorywager.system.branch_files import (
+    read_added_lines,
+    read_past_versions,
+    read_reverts,
+    read_unmerged_versions,
+    read_versions,
+)
+lazy from factorywager.system.branches import list_long_branches
+lazy from factorywager.system.git import parse_blobs, run_git
 
 from .file import TeamFileContents, decode_team_file, has_line, parse_line_names
 from .profiles import is_entry
@@ -20,8 +29,6 @@ _SEPARATOR: Final = re.compile(r'"|\\n')  # around a JSON string, and between a 
 
 def find_branches(paths: Sequence[str], marks: Collection[str]) -> dict[str, Branch]:
     """Return an unmerged branch for each mark that one has: the ID of a key or line, a note, or a public key."""
-    from factorywager.system.branch_files import read_unmerged_versions
-
     top = _find_repository(paths[0])
     if not top:
         return {}
@@ -39,9 +46,6 @@ def read_long_branches(path: str) -> dict[bytes, bool]:
     top = _find_repository(path)
     if top is None:
         return {}
-    from factorywager.system.branch_files import read_versions
-    from factorywager.system.branches import list_long_branches
-
     branches = sorted(list_long_branches(top), key=lambda branch: not branch.is_main)
     return {raw: branch.is_main for raw, branch in read_versions(top, branches, [path]).items()}
 
@@ -54,9 +58,6 @@ def list_differing_branches(files: Mapping[str, bytes]) -> list[Branch] | None:
     top = _find_repository(next(iter(files)))
     if top is None:
         return None
-    from factorywager.system.branches import list_long_branches
-    from factorywager.system.git import parse_blobs, run_git
-
     branches = [branch for branch in list_long_branches(top) if branch.is_main]
     names = "".join(f"{branch.format_blob_name(path)}\n" for branch in branches for path in files)
     blobs = parse_blobs(run_git(top, "cat-file", "--batch", stdin=os.fsencode(names)) or b"")
@@ -67,16 +68,12 @@ def list_differing_branches(files: Mapping[str, bytes]) -> list[Branch] | None:
 
 def read_branch_history(branch: Branch, paths: Sequence[str]) -> TeamFileContents:
     """Return the lines that these files have had on one branch, as far as the clone has its history."""
-    from factorywager.system.branch_files import read_past_versions
-
     versions = read_past_versions(branch.worktree, [branch.ref], paths)
     return _decode_rows(dict.fromkeys(row for raw in versions for row in raw.splitlines()))
 
 
 def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
     """Return the lines that these files have had in git. Anybody who can commit may have added one."""
-    from factorywager.system.branch_files import read_added_lines
-
     top = _find_repository(paths[0])
     return _decode_rows(read_added_lines(top, paths) if top else ())
 
@@ -103,8 +100,6 @@ def find_reverted_lines(path: str, unsettled: Mapping[str, Collection[str]]) -> 
 
     That happens if a later commit has changed a line next to it. The result is ``None`` if git cannot tell.
     """
-    from factorywager.system.branch_files import read_reverts
-
     top = _find_repository(path)
     reverts = None if top is None else read_reverts(top, path)
     if reverts is None:

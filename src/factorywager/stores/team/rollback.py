@@ -18,12 +18,13 @@ from . import storage
 from .file import TeamFileContents, TeamLine
 from .history import list_differing_branches
 from .profiles import MAIN, find_profile, locate_profile_file
+lazy from .branch_store import BranchStore
+lazy from .older import locate_newer_lines
 
 if TYPE_CHECKING:
     from factorywager.system.branches import Branch
 
     from .access import TeamAccess
-    from .branch_store import BranchStore
     from .main_access import MainAccess
 
 _LISTED_CHANGES: Final = 12  # the predecessors that `link_to_predecessors` gives a line
@@ -97,8 +98,6 @@ class MainBranches:
             lines = {ref: line.identity for ref in group for line in contents.current_lines(ref, "")}
             if record.replaced.isdisjoint(lines.values()):
                 continue
-            from .older import locate_newer_lines
-
             # A deletion alone leaves no newer value to use.
             last = {names: versions[-1].identity for names, versions in record.list_versions().items()}
             changed = [ref for ref, line in lines.items() if line in record.replaced and last.get(ref) != line]
@@ -117,8 +116,6 @@ class MainBranches:
         if files != self._compared[0]:
             stores = []
             for branch in (yield from _list_differing(access, files, terms)):
-                from .branch_store import BranchStore
-
                 stores.append(BranchStore(self._main, branch))
             self._compared = files, stores
         return self._compared[1]

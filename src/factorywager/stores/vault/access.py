@@ -18,6 +18,8 @@ from .home import CurrentHeader, FileIdentity, VaultDirectory
 from .keys import VaultKeys
 from .translate import REPAIR_HINT
 from .wire import STORE, ValueCipher, VaultHeader, derive_database_key
+lazy from .header_copies import add_missing_copy, restore_header
+lazy from .salvage import repair_current_database
 
 if TYPE_CHECKING:
     from factorywager.stores.abilities import Stamp
@@ -83,8 +85,6 @@ class VaultAccess:
         """
         result = yield from self._run(self.writing, action, terms)
         if self._header_needing_copy is not None:
-            from .header_copies import add_missing_copy
-
             header, self._header_needing_copy = self._header_needing_copy, None
             yield from add_missing_copy(self, header, terms)
         return result
@@ -109,8 +109,6 @@ class VaultAccess:
                     if not (yield from self.open(terms)):
                         raise
             except CorruptError as error:
-                from .salvage import repair_current_database
-
                 # an error with another hint concerns a single value or the header
                 if repaired or error.hint != REPAIR_HINT or not (yield from repair_current_database(self, terms)):
                     raise
@@ -173,8 +171,6 @@ class VaultAccess:
             try:
                 opened = open_database(self.home, current, master, terms.deadline)
                 if current.damaged:
-                    from .header_copies import restore_header
-
                     opened = opened._replace(identity=restore_header(self.home, current, opened.engine))
             except (FileNotFoundError, StoreError) as error:
                 if self.home.header_identity() != current.identity:

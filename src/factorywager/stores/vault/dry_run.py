@@ -10,6 +10,7 @@ from factorywager.model.locked import LockedBuffer
 from factorywager.model.ref import VAULT_KEYS_SERVICE
 from factorywager.stores.store import Options
 from factorywager.system.files.private import check_can_make_directory, check_writable
+lazy from factorywager.stores.dry_run import DryRunStore
 
 from . import generations, strays
 from .access import ReopenNeeded
@@ -125,8 +126,6 @@ class DryRunVaultAdmin(VaultAdmin):
                 directory = os.path.dirname(header.key_file)
                 yield Work(lambda: check_can_make_directory(directory, VAULT_FILE_ERRORS, exists=True), terms.deadline)
         elif mode is Mode.SEALED:
-            from factorywager.stores.dry_run import DryRunStore
-
             value = Secret("0" * 2 * KEY_BYTES)
             try:
                 yield from DryRunStore(keys.os_store()).set(

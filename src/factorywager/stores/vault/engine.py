@@ -8,12 +8,17 @@ import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
+lazy import ctypes
+lazy import random
+lazy from pathlib import Path
 
 from factorywager.errors import CorruptError, StoreError, UnavailableError
 from factorywager.flow import Deadline, forks
 from factorywager.flow.fork_guard import fork_guard
 from factorywager.model.locked import LockedBuffer
 from factorywager.system.files.private import check_private, create_private
+lazy from factorywager.model.installation import format_replace_hint
+lazy from factorywager.model.stored_format import StoredFormat
 
 from .translate import REPAIR_HINT, VAULT_FILE_ERRORS, translate
 from .wire import STORE
@@ -139,8 +144,6 @@ class VaultEngine:
             ids = self.fetch_value("pragma application_id"), self.fetch_value("pragma user_version")
             if ids != (_APPLICATION_ID, _SCHEMA_VERSION):
                 if ids[0] == _APPLICATION_ID and ids[1] > _SCHEMA_VERSION:
-                    from factorywager.model.stored_format import StoredFormat  # only a newer format needs it
-
                     StoredFormat("the vault's database", _SCHEMA_VERSION).check_version(ids[1], STORE)
                 raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR_HINT, store=STORE)
             if self.fetch_value("select identity from vault") != identity:
@@ -256,8 +259,6 @@ class BusyHandler:
     def __call__(self, attempts: int) -> bool:
         if self.deadline.passed:
             return False
-        import random  # 3 ms at start-up, for a rare case
-
         # soon, because a commit takes less than a millisecond, and not all processes at the same moment
         pause = min(_MAX_BACKOFF, 0.0002 * (attempts + 1)) * (0.5 + random.random())  # noqa: S311
         if not (self.allows_fork and fork_guard.is_outermost):
@@ -278,8 +279,6 @@ _unclosed: list[apsw.Connection] = []
 
 def _leak(connection: apsw.Connection) -> None:
     """Let Python never collect a connection."""
-    import ctypes
-
     ctypes.pythonapi.Py_IncRef(ctypes.py_object(connection))
 
 
@@ -311,8 +310,6 @@ def _connect(path: str) -> apsw.Connection:
         try:
             return apsw.Connection(path, flags=flags)  # type: ignore[no-any-return]
         except UnicodeEncodeError:  # the path is not UTF-8, and only a URI can have such bytes
-            from pathlib import Path
-
             uri = Path(path).absolute().as_uri()
             return apsw.Connection(uri, flags=flags | apsw.SQLITE_OPEN_URI)  # type: ignore[no-any-return]
     except apsw.Error as error:
@@ -331,8 +328,6 @@ def import_apsw() -> Any:
         apsw = None  # type: ignore[assignment]
     # Plain `apsw` has the same module name, and would write everything unencrypted, without an error.
     if not hasattr(apsw, "mc_version"):
-        from factorywager.model.installation import format_replace_hint
-
         raise UnavailableError(
             "the vault requires the apsw-sqlite3mc package, which is not installed"
             if apsw is None

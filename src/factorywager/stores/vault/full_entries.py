@@ -3,6 +3,7 @@
 import time
 from collections.abc import Iterator, Sequence
 from typing import IO, Any, Final, NamedTuple
+lazy from tempfile import SpooledTemporaryFile, gettempdir
 
 from factorywager.errors import CorruptError
 from factorywager.model import Ref
@@ -41,8 +42,6 @@ class FullVaultEntries(VaultEntries):
         Raises:
             StorageFullError: there is no room for the copy.
         """
-        from tempfile import SpooledTemporaryFile, gettempdir
-
         spool = SpooledTemporaryFile(_MAX_SPOOL_MEMORY)  # noqa: SIM115 - `_read_spool` closes it
         spooled: list[_SpooledEntry] = []
         try:

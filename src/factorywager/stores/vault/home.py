@@ -22,6 +22,9 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.settings import Settings
 from factorywager.system.files.descriptor import check_owner_and_mode
 from factorywager.system.files.private import create_private, make_private_directory, read_private, try_remove
+lazy from factorywager.system.files.exchange import rename_no_replace, replace, sync_directory
+lazy from factorywager.system.files.reading import read_regular_file
+lazy from factorywager.system.files.writing import create_atomically
 
 from .translate import VAULT_FILE_ERRORS, translate
 from .wire import (
@@ -34,6 +37,7 @@ from .wire import (
     parse_generation,
     random_key,
 )
+lazy from .header_copies import find_header_copy, format_copy_name
 
 _HEADER = "vault.header"
 
@@ -141,8 +145,6 @@ class VaultDirectory:
 
         Such a header is from another vault, or is an older one, from before a rekey, that was restored on its own.
         """
-        from .header_copies import find_header_copy, format_copy_name
-
         # a rekey removes the previous generation's files only after it has replaced the header
         if self.has(format_copy_name(current.header)) or self.header_identity() != current.identity:
             return current
@@ -157,8 +159,6 @@ class VaultDirectory:
         Raises:
             CorruptError: ``error``, because there is none.
         """
-        from .header_copies import find_header_copy
-
         try:
             header = find_header_copy(self)
         except OSError:
@@ -208,8 +208,6 @@ class VaultDirectory:
 
     def commit_first(self, header: VaultHeader) -> bool:
         """Commit a proposed header if the vault has none yet. Returns ``False`` if another process was faster."""
-        from factorywager.system.files.exchange import rename_no_replace, sync_directory
-
         try:
             sync_directory(self.path)
             rename_no_replace(self.file(_proposal_name(header)), self.file(_HEADER))
@@ -227,8 +225,6 @@ class VaultDirectory:
             before: the current header.  It becomes a proposal, so that the next rekey removes its generation if this
                 process is killed.
         """
-        from factorywager.system.files.exchange import replace, sync_directory
-
         with contextlib.suppress(FileExistsError):
             self.propose_header(before)
         try:
@@ -241,8 +237,6 @@ class VaultDirectory:
 
     def _sync(self) -> None:
         """Make a commit survive a crash.  It has happened, so a failure here must not be reported as its failure."""
-        from factorywager.system.files.exchange import sync_directory
-
         with contextlib.suppress(OSError):
             sync_directory(self.path)
 
@@ -255,8 +249,6 @@ class VaultDirectory:
 
     def read_proposal(self, generation: str) -> VaultHeader | None:
         """The header that was proposed for a generation; ``None`` if there is none, or if it is damaged."""
-        from factorywager.system.files.reading import read_regular_file
-
         try:
             return decode_header(read_regular_file(self.file(f"vault-{generation}.header"), MAX_HEADER_SIZE))
         except OSError, CorruptError, UnavailableError:
@@ -333,8 +325,6 @@ def read_or_create_key(path: str) -> LockedBuffer:
     try:
         key = read_key_file(path)
         if key is None:
-            from factorywager.system.files.writing import create_atomically
-
             create_atomically(path, fresh.view, VAULT_FILE_ERRORS)
             key = read_key_file(path)
     finally:

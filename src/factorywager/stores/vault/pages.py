@@ -11,6 +11,10 @@ Multiple Ciphers: a page ends with a 16-byte nonce and a 16-byte tag.
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+lazy from cryptography.hazmat.primitives.ciphers import Cipher
+lazy from cryptography.hazmat.primitives.ciphers.algorithms import ChaCha20
+lazy from cryptography.hazmat.primitives.poly1305 import Poly1305
+
 if TYPE_CHECKING:
     from factorywager.model.locked import LockedBuffer
 
@@ -194,9 +198,6 @@ def _derive_page_keys(nonce: bytes, number: int, key: bytes | memoryview) -> _Pa
 
 
 def _stream(key: bytes | memoryview, counter: int, nonce: bytes, data: bytes) -> bytes:
-    from cryptography.hazmat.primitives.ciphers import Cipher
-    from cryptography.hazmat.primitives.ciphers.algorithms import ChaCha20
-
     return Cipher(ChaCha20(bytes(key), counter.to_bytes(4, "little") + nonce[:12]), None).encryptor().update(data)
 
 
@@ -215,8 +216,6 @@ def repair_page(raw: bytes, number: int, key: memoryview, *, guess_nonce: bool =
         key: of all pages.
         guess_nonce: whether to try the 4,096 nonces that differ in one byte, which takes far longer than all the rest.
     """
-    from cryptography.hazmat.primitives.poly1305 import Poly1305
-
     text, tag = raw[:-_BLOCK], int.from_bytes(raw[-_BLOCK:], "little")
     keys = _derive_page_keys(text[_USABLE:], number, key)
     if Poly1305.generate_tag(keys.tag, text) == raw[-_BLOCK:]:
@@ -253,8 +252,6 @@ def _is_burst(change: int) -> bool:
 
 def _guess_nonce(text: bytes, tag: bytes, number: int, key: memoryview) -> bytes | None:
     """Repair one wrong byte in a page's nonce by trying every value, because everything else depends on the nonce."""
-    from cryptography.hazmat.primitives.poly1305 import Poly1305
-
     if not any(tag):  # never written, or cut off
         return None
     for offset in range(_USABLE, len(text)):

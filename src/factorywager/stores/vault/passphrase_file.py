@@ -1,6 +1,7 @@
 """Read a passphrase from a file, and list the other Unicode forms in which a system may have encoded it."""
 
 import errno
+lazy from unicodedata import normalize
 
 from factorywager.errors import ArgumentValueError
 from factorywager.model import Secret
@@ -41,8 +42,6 @@ def list_other_unicode_forms(passphrase: Secret) -> list[Secret]:
         raw = bytes(view)
     if raw.isascii():
         return []
-    from unicodedata import normalize
-
     text = raw.decode(errors="surrogateescape")
     forms = {normalize(form, text).encode(errors="surrogateescape") for form in ("NFC", "NFD")}
     return [Secret(form) for form in sorted(forms - {raw})]

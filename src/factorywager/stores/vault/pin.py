@@ -9,6 +9,7 @@ that has never matched them still opens, with a warning.
 
 import os
 from contextlib import suppress
+lazy from zlib import crc32
 
 from factorywager.errors import AuthenticationError, BestPracticeWarning, StoreError, warn
 from factorywager.model.home import state_directory
@@ -110,8 +111,6 @@ class KeyModePin:
 
     def _marker_path(self) -> str | None:
         """The empty file that marks the vault in this directory as one that has matched the settings."""
-        from zlib import crc32
-
         state = state_directory()
         return state and f"{state}{os.sep}vaults{os.sep}{crc32(os.fsencode(self._home.path)):08x}"
 

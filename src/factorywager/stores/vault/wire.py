@@ -21,11 +21,17 @@ memory; an attacker who finds it there still cannot open the values.
 import os
 from enum import StrEnum
 
+lazy from cryptography.exceptions import InvalidTag
+lazy from cryptography.hazmat.primitives.hashes import SHA256, Hash
+lazy from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
+lazy from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+
 from factorywager.errors import CorruptError
 from factorywager.model import Ref
 from factorywager.model.locked import LockedBuffer
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.stores.cipher import import_aesgcm
+lazy from factorywager.model.stored_format import StoredFormat
 
 STORE = "vault"  # as `--store` and errors spell it
 FORMAT = 1  # of the header, and of how values are encrypted
@@ -138,8 +144,6 @@ def _decode_header(data: bytes) -> VaultHeader:
     fields = dict(line.split(" ", 1) for line in lines[:-1])
     number = int(fields[_MAGIC])
     if number != FORMAT:
-        from factorywager.model.stored_format import StoredFormat  # only another format needs it
-
         StoredFormat("vault.header", FORMAT).check_version(number, STORE)
     mode = Mode(fields.get("mode", ""))
     header = VaultHeader(fields.get("vault", ""), fields.get("generation", ""), mode)
@@ -191,8 +195,6 @@ def new_identity() -> str:
 
 
 def _sha256(data: bytes | memoryview) -> bytes:
-    from cryptography.hazmat.primitives.hashes import SHA256, Hash
-
     digest = Hash(SHA256())
     digest.update(data)
     return digest.finalize()
@@ -272,8 +274,6 @@ def wrap(header: VaultHeader, key: LockedBuffer, master: LockedBuffer) -> VaultH
 
 def unwrap(header: VaultHeader, key: LockedBuffer) -> LockedBuffer | None:
     """The master key, or ``None`` if ``key`` does not open it."""
-    from cryptography.exceptions import InvalidTag
-
     nonce, ciphertext = header.wrapped[:_NONCE_BYTES], header.wrapped[_NONCE_BYTES:]
     master = LockedBuffer(KEY_BYTES)
     try:
@@ -286,8 +286,6 @@ def unwrap(header: VaultHeader, key: LockedBuffer) -> LockedBuffer | None:
 
 def stretch_passphrase(passphrase: memoryview, header: VaultHeader) -> LockedBuffer:
     """The key derived from a passphrase: Argon2id (RFC 9106) at the header's cost."""
-    from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
-
     memory, passes = header.cost
     key = LockedBuffer(KEY_BYTES)
     kdf = Argon2id(salt=header.salt, length=KEY_BYTES, iterations=passes, lanes=_LANES, memory_cost=memory)
@@ -300,9 +298,6 @@ def _derive(master: LockedBuffer, purpose: bytes) -> LockedBuffer:
 
     `hmac` would load faster, and would leave the key in Python's memory, which nothing zeroes.
     """
-    from cryptography.hazmat.primitives.hashes import SHA256
-    from cryptography.hazmat.primitives.kdf.hkdf import HKDF
-
     key = LockedBuffer(KEY_BYTES)
     HKDF(SHA256(), KEY_BYTES, None, b"factorywager vault 1: " + purpose).derive_into(master.view, key.view)
     return key
@@ -325,8 +320,6 @@ class ValueCipher:
     __slots__ = ("_cipher", "_damaged", "_key", "_vault", "_view")
 
     def __init__(self, vault: str, master: LockedBuffer) -> None:
-        from cryptography.exceptions import InvalidTag
-
         self._damaged = InvalidTag  # kept, because a `__del__` may read when Python imports nothing any more
         self._key = _derive(master, b"values")
         self._view = self._key.view

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
+lazy from binascii import unhexlify
 
 from factorywager.errors import UnavailableError
 from factorywager.model.home import vault_directory_without_env
@@ -127,8 +128,6 @@ def _percent_decode(value: str) -> str:
     """A value without its percent-encoding, as a file's name; empty if it is malformed."""
     if "%" not in value:
         return value
-    from binascii import unhexlify
-
     first, *rest = os.fsencode(value).split(b"%")
     try:
         return os.fsdecode(first + b"".join(unhexlify(part[:2]) + part[2:] for part in rest))

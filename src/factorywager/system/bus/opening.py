@@ -10,6 +10,8 @@ import sys
 import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
+lazy import asyncio
+lazy import socket
 
 from factorywager.flow import Deadline, Flow, Request
 
@@ -25,9 +27,6 @@ from .connection import (
     release_socket,
 )
 from .wire.message import MethodCall
-
-if TYPE_CHECKING:
-    import socket
 
 _BACKLOG_PAUSE = 0.01  # seconds; our choice
 _MAX_REPLY = 8192  # bytes; our choice: the specification has no limit, and its examples have below 100
@@ -67,8 +66,6 @@ def _choose_socket_class() -> type[socket.socket]:
     Not importing `socket` saves 5% of the instructions of `fw get` and `fw run`.
     """
     if TYPE_CHECKING or "socket" in sys.modules:
-        import socket
-
         return socket.socket
     return _socket.socket
 
@@ -153,8 +150,6 @@ class _Dial(Request[None]):
                 time.sleep(_BACKLOG_PAUSE)
 
     async def perform_async(self) -> None:
-        import asyncio
-
         self._socket.setblocking(False)
         async with asyncio.timeout(self._deadline.remaining()):
             while True:
@@ -184,8 +179,6 @@ class _Exchange(Request[bytes]):
             raise TimeoutError from None
 
     async def perform_async(self) -> bytes:
-        import asyncio
-
         loop = asyncio.get_running_loop()
         async with asyncio.timeout(self._deadline.remaining()):
             await loop.sock_sendall(self._socket, self._line)

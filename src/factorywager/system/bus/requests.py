@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
+lazy import asyncio
 
 from factorywager.flow import Deadline, Request
 
@@ -9,6 +10,8 @@ from .connection import Bus
 from .wire.conversation import Subscription
 from .wire.message import MethodCall
 from .wire.received import IncomingMessage
+lazy from .asynchronous import AsyncBus
+lazy from .blocking import BlockingBus
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
@@ -28,13 +31,9 @@ class ConnectBus(Request[Bus]):
         self._deadline = deadline
 
     def perform(self) -> Bus:
-        from .blocking import BlockingBus
-
         return BlockingBus.connect(self._deadline)
 
     async def perform_async(self) -> Bus:
-        from .asynchronous import AsyncBus
-
         return await AsyncBus.connect(self._deadline)
 
 
@@ -101,8 +100,6 @@ class _CurrentLoop(Request[Any]):  # the type as a string would be compiled: see
         return None
 
     async def perform_async(self) -> AbstractEventLoop:
-        import asyncio
-
         return asyncio.get_running_loop()
 
 

@@ -25,6 +25,10 @@ from factorywager.system.files.writing import write_atomically
 from factorywager.system.libc import disable_core_dumps
 
 from .fingerprint import ValueFingerprint
+lazy from .macos import MacClipboard
+lazy from .programs import ProgramClipboard
+lazy from .terminal import open_terminal_clipboard
+lazy from .windows import WindowsClipboard
 
 DONE: Final = b"copied"
 _INPUT_TIMEOUT: Final = 10.0  # seconds for our parent to hand over the value
@@ -63,8 +67,6 @@ class Clipboard(Protocol):
 
 def _make_program_opener(name: str) -> Callable[[Mapping[str, str]], Clipboard]:
     def make(environment: Mapping[str, str]) -> Clipboard:
-        from .programs import ProgramClipboard
-
         return ProgramClipboard(name, environment)
 
     return make
@@ -79,20 +81,14 @@ def _open_wayland(environment: Mapping[str, str]) -> Clipboard:
 
 
 def _open_terminal(environment: Mapping[str, str]) -> Clipboard:
-    from .terminal import open_terminal_clipboard
-
     return open_terminal_clipboard(environment)
 
 
 def _open_windows(_: Mapping[str, str]) -> Clipboard:
-    from .windows import WindowsClipboard
-
     return WindowsClipboard()
 
 
 def _open_macos(_: Mapping[str, str]) -> Clipboard:
-    from .macos import MacClipboard
-
     return MacClipboard()
 
 

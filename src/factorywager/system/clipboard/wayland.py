@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import PlatformError
 from factorywager.flow import Deadline
+lazy from factorywager.model import Secret
+lazy from factorywager.system.files.descriptor import wait_readable
 
 if TYPE_CHECKING:
-    from factorywager.model import Secret
-
     from .fingerprint import ValueFingerprint
 
 assert sys.platform != "win32" or not TYPE_CHECKING  # mypy skips the rest for Windows
@@ -90,8 +90,6 @@ class WaylandClipboard:
         return self._value is not None
 
     def put(self, value: Secret) -> None:
-        from factorywager.model import Secret
-
         self._source, self._value = self._allocate_id(), Secret(value.bytes)
         source = struct.pack("=I", self._source)
         try:
@@ -252,8 +250,6 @@ class WaylandClipboard:
 
     def _read(self, kind: str) -> bytes:
         """The text that another program has copied."""
-        from factorywager.system.files.descriptor import wait_readable
-
         read_end, write_end = os.pipe()
         try:
             try:

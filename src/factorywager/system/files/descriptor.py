@@ -7,6 +7,8 @@ import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final, Literal
+lazy import select
+lazy from shlex import quote
 
 from factorywager.errors import (
     CLOSE_FILES,
@@ -20,6 +22,10 @@ from factorywager.errors import (
 )
 from factorywager.flow.request import Deadline
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.model.home import default_vault_directory
+
+lazy from .modes import advise_chmod
+lazy from .threaded_reader import ThreadedReader
 
 # What the program was doing with the file; it becomes a part of the message.
 type FileAction = Literal["read", "write to", "replace", "remove", "use"]
@@ -276,8 +282,6 @@ def ends_at(descriptor: int, offset: int) -> bool:
 def make_reader(descriptor: int) -> Callable[[memoryview, Deadline], int | None]:
     """A function like `read_into` that can be called again after a timeout."""
     if sys.platform == "win32":
-        from .threaded_reader import ThreadedReader
-
         return ThreadedReader(lambda into: read_blocking(descriptor, into)).read_into
     return lambda into, deadline: read_into(descriptor, into, deadline)
 
@@ -309,8 +313,6 @@ def wait_readable(descriptors: list[int], deadline: Deadline) -> list[int]:
 
 def make_poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
     """Return a function that waits up to a timeout and returns the descriptors that are readable."""
-    import select
-
     # poll(2) of macOS does not know terminals, and Windows has none
     if sys.platform == "win32" or (sys.platform != "linux" and max(descriptors) < _SELECTABLE):
         return lambda seconds: select.select(descriptors, [], [], seconds)[0]
@@ -380,8 +382,6 @@ def check_owner_and_mode(status: os.stat_result, path: str, failures: FileErrors
             store=failures.store,
         )
     if status.st_mode & 0o077:
-        from .modes import advise_chmod
-
         raise AccessDeniedError(
             f"{path} is accessible to other users (mode {stat.S_IMODE(status.st_mode):04o})",
             hint=advise_chmod(path, _format_chmod_hint(status, path)),
@@ -391,10 +391,6 @@ def check_owner_and_mode(status: os.stat_result, path: str, failures: FileErrors
 
 def _format_chmod_hint(status: os.stat_result, path: str) -> str:
     """The command that keeps other users out of a file.  All that is in this program's home must be private."""
-    from shlex import quote
-
-    from factorywager.model.home import default_vault_directory
-
     with suppress(FactoryWagerError):
         home = default_vault_directory()
         if f"{path}{os.sep}".startswith(f"{home}{os.sep}"):
@@ -406,8 +402,6 @@ def _format_owner_hint(owner: int, user: int, path: str, alternative: str) -> st
     """The hint for a file of another user.  Root must not take it from its owner, who would be locked out."""
     if user == 0:
         return f"run the command as user {owner} without sudo, {alternative}"
-    from shlex import quote
-
     above = os.path.dirname(path)
     if os.path.isdir(above) and os.stat(above).st_uid == user:  # then everything in it should be this user's
         path = above

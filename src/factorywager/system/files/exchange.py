@@ -12,6 +12,7 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
+lazy import ctypes
 
 from factorywager.errors import ConflictError, NotFoundError
 from factorywager.flow.request import Deadline
@@ -320,8 +321,6 @@ def _exchange(first: str, second: str) -> bool:
 
 def _rename(first: str, second: str, flags: int) -> bool:
     """renameat2(2); ``False`` if there is no such call here."""
-    import ctypes  # few files need this call, and it takes 3 % of the instructions of a command
-
     try:
         renameat2 = ctypes.CDLL(None, use_errno=True).renameat2
     except AttributeError, TypeError, OSError:  # not Linux, or a C library without it

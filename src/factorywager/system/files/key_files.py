@@ -11,6 +11,7 @@ from factorywager.model.paths import identify_path
 
 from .descriptor import FileErrors
 from .private import read_private
+lazy from .reading import FileKind, read_user_file
 
 _DESCRIPTOR_PATHS: Final = ("/dev/fd/", "/proc/self/fd/", "/dev/stdin")
 _PIPE_TIMEOUT: Final = 60  # seconds; its writer may ask for a PIN
@@ -58,8 +59,6 @@ def _identify_pipe(path: str) -> tuple[int, int] | None:
 
 
 def _read_pipe(path: str, max_size: int, errors: FileErrors) -> Secret:
-    from .reading import FileKind, read_user_file
-
     raw = read_user_file(path, FileKind("a key", max_size, errors), Deadline(_PIPE_TIMEOUT)).raw
     if not raw:
         raise ArgumentValueError(

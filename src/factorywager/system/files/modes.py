@@ -6,6 +6,7 @@ import sys
 from typing import Final
 
 from factorywager.model.paths import identify_path
+lazy from factorywager.errors import BestPracticeWarning, warn
 
 _ALL: Final = 0o777
 
@@ -30,7 +31,5 @@ def advise_chmod(path: str, command: str) -> str:
 
 def warn_unless_private(path: str) -> None:
     """Warn if a file with secrets that was just written with mode 0600 did not get that mode."""
-    from factorywager.errors import BestPracticeWarning, warn
-
     if sys.platform != "win32" and os.path.isfile(path) and os.stat(path).st_mode & 0o077:
         warn(f"other users may be able to read {path}, because its drive has no file permissions", BestPracticeWarning)

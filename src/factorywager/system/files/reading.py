@@ -7,10 +7,14 @@ import sys
 from contextlib import suppress
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
+lazy import json
+lazy from _json import make_scanner
+lazy from shlex import quote
 
 from factorywager.errors import AccessDeniedError, ArgumentValueError, PlatformError, TooLongError
 from factorywager.flow.request import Deadline
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.flow import Work
 
 from .descriptor import (
     BYTE_ORDER_MARK,
@@ -21,6 +25,7 @@ from .descriptor import (
     read_blocking,
     read_into,
 )
+lazy from .modes import advise_chmod
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -105,8 +110,6 @@ def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContent
 
 def read_user_file_flow(path: str, kind: FileKind, deadline: Deadline) -> Flow[FileContents]:
     """Read a file as `read_user_file` does, in a flow: other tasks go on while a pipe's writer takes its time."""
-    from factorywager.flow import Work
-
     contents: FileContents = yield Work(lambda: read_user_file(path, kind, deadline), deadline)
     return contents
 
@@ -185,13 +188,9 @@ def decode_json(raw: bytes) -> Any:
     hooks = {"object_hook": None, "object_pairs_hook": None, "array_hook": None}
     options = SimpleNamespace(strict=True, parse_int=int, parse_float=float, parse_constant=float, **hooks)
     with suppress(Exception):  # the interpreter's scanner is private, and `json` reports any mistake
-        from _json import make_scanner
-
         value, end = make_scanner(options)(text, 0)  # type: ignore[arg-type]
         if end == len(text.rstrip("\n")):
             return value
-    import json
-
     return json.loads(text)
 
 
@@ -315,10 +314,6 @@ def _check_owner(path: str, status: os.stat_result, errors: FileErrors) -> None:
             store=errors.store,
         )
     if os.name != "nt" and status.st_mode & stat.S_IWOTH:
-        from shlex import quote
-
-        from .modes import advise_chmod
-
         hint = advise_chmod(path, f"chmod o-w {quote(path)}")
         raise AccessDeniedError(f"{path} is writable by all users", hint=hint, store=errors.store)
 

@@ -13,6 +13,8 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
+lazy from shutil import rmtree
+lazy from tempfile import gettempdir
 
 from factorywager.errors import PlatformError
 from factorywager.model.paths import identify_path
@@ -24,6 +26,7 @@ from factorywager.system.libc import create_memory_file
 
 from .child import run_after_exit
 from .named_pipe import make_exists_error
+lazy from . import descriptor_holder, ram_disk
 
 if TYPE_CHECKING:
     from .descriptor_holder import DescriptorHolder
@@ -58,8 +61,6 @@ class MemoryFiles:
         self._holder: DescriptorHolder | None = None
         self.directory = f"/proc/{os.getpid()}/fd/"
         if not inherited:
-            from . import descriptor_holder
-
             self._holder = descriptor_holder.DescriptorHolder()
             self.directory = self._holder.directory
 
@@ -172,10 +173,6 @@ class FolderFiles:
         name = (_PREFIX + os.urandom(5).hex())[:_NAME_LENGTH]
         # The imports are here, because the process that removes the folder must import nothing (`child`).
         if base is None and sys.platform == "darwin":
-            from tempfile import gettempdir
-
-            from . import ram_disk
-
             self._path = os.path.join(identify_path(gettempdir()), name)
             self._begin(partial(ram_disk.remove, self._path))
             try:
@@ -184,8 +181,6 @@ class FolderFiles:
                 self.close()
                 raise
         else:
-            from shutil import rmtree
-
             self._path = os.path.join(base or _find_memory_directory(environment), name)
             self._begin(partial(rmtree, self._path, ignore_errors=True))  # with what the program may have put there
             with suppress(OSError):  # a network drive may have no locks

@@ -2,6 +2,7 @@
 
 import sys
 from typing import TYPE_CHECKING, Protocol
+lazy from tempfile import gettempdir
 
 from factorywager.errors import PlatformError
 
@@ -45,6 +46,4 @@ def open_private_folder(
 
         return WindowsFolder()
     else:
-        from tempfile import gettempdir
-
         return FolderFiles(base=gettempdir())

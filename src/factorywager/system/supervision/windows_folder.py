@@ -12,10 +12,16 @@ import sys
 import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
+lazy from shutil import rmtree
 
 from factorywager.errors import ArgumentValueError, BestPracticeWarning, PlatformError, warn
 from factorywager.model.home import cache_directory
 from factorywager.model.paths import identify_path
+lazy from factorywager.system.detached import start_tied_to_parent
+lazy from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+lazy from factorywager.system.files.private import write_all
+lazy from factorywager.system.files.windows import replace
+lazy from factorywager.system.processes import IMPORT_PATH, Command, python_argv
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
@@ -36,10 +42,7 @@ class WindowsFolder:
     """
 
     def __init__(self) -> None:
-        from factorywager.system.detached import start_tied_to_parent
-        from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
         from factorywager.system.files.windows_private import create_private_file, create_private_folder
-        from factorywager.system.processes import IMPORT_PATH, Command, python_argv
 
         base = _find_base()
         if base is None:
@@ -66,9 +69,6 @@ class WindowsFolder:
             ArgumentValueError: Windows does not allow this name.
             AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
         """
-        from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
-        from factorywager.system.files.private import write_all
-        from factorywager.system.files.windows import replace
         from factorywager.system.files.windows_private import create_private_file
 
         name = re.split(r"[\\/]", name)[-1]
@@ -133,8 +133,6 @@ def _find_base() -> str | None:
 
 
 def _delete_folder(path: str, seconds: float) -> bool:
-    from shutil import rmtree
-
     deadline = time.monotonic() + seconds
     while True:
         rmtree(path, onerror=lambda _call, failed, _error: _discard_file(failed))

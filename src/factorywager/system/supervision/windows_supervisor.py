@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Final
 from factorywager.system.launch_windows import start_program, wait_for_exit
 from factorywager.system.windows_jobs import SUSPENDED, Job
 
+lazy from .relay import STREAM_NAMES
+
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 if TYPE_CHECKING:
@@ -107,7 +109,6 @@ class WindowsSupervisor:
     def _start(self) -> StartedProcess:
         redirections: dict[int, int] = {}
         if self._make_filter is not None:
-            from .relay import STREAM_NAMES
             from .windows_relay import WindowsRelay
             from .windows_streams import group_outputs
 

@@ -13,11 +13,11 @@ from factorywager.model.ref import escape_text
 
 from .prompt_lock import lock_prompts
 from .width import terminal_width, wrap_lines
+lazy from .unix import Terminal
+lazy from .windows import Console
 
 if TYPE_CHECKING:
     from .input_buffer import Purpose
-    from .unix import Terminal
-    from .windows import Console
 
 _PROMPT_TIMEOUT = 300.0  # seconds for one answer: typing is slower than any store, and no question waits for ever
 
@@ -126,8 +126,6 @@ class Prompts:
         """Wait for the prompts of other processes, and keep them off the terminal while the block lasts."""
         with lock_prompts(Deadline(_PROMPT_TIMEOUT)) if self._allowed else nullcontext(False) as has_waited:
             if has_waited:  # never on Windows
-                from .unix import Terminal
-
                 with suppress(OSError), closing(Terminal()) as terminal:
                     terminal.restore_echo()
             yield
@@ -160,11 +158,7 @@ def is_in_foreground() -> bool:
 def _open() -> Terminal | Console | None:
     try:
         if os.name == "nt":
-            from .windows import Console
-
             return Console()
-        from .unix import Terminal
-
         return Terminal()
     except OSError:
         return None

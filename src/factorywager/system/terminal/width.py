@@ -4,6 +4,8 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+lazy from wcwidth import wcswidth
+
 _MIN_WIDTH, _MAX_WIDTH, _DEFAULT_WIDTH = 40, 200, 80  # columns
 _READABLE: Final = 16  # columns that a text needs beside others if it is more than twice as long
 
@@ -24,8 +26,6 @@ def display_width(text: str) -> int:
     """Columns on a terminal: ideographs and emoji take two, combining marks and control characters none."""
     if text.isascii():
         return len(text)
-    from wcwidth import wcswidth  # importing it costs more than a whole `get`
-
     return wcswidth(text.translate(_NO_CONTROLS))
 
 

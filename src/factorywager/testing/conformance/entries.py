@@ -12,6 +12,7 @@ from factorywager.stores.abilities import Limited, Lists, TextOnly
 from factorywager.stores.store import Store
 from factorywager.testing.caller import Caller, in_threads
 from factorywager.testing.samples import LONG, ODD_TEXTS
+lazy from factorywager.blocking import Secrets
 
 from .fixtures import Fixtures, assert_names, assert_refused, assert_too_long, shares_places
 
@@ -244,8 +245,6 @@ class EntryConformance(Fixtures):
         assert_names(secrets, store, service, ["contended"])
 
     def test_eight_threads_share_one_store(self, store: Store, service: str, interactive: bool) -> None:
-        from factorywager.blocking import Secrets
-
         shared = Secrets(store, interactive=interactive)
 
         def work(number: int) -> None:

@@ -2,6 +2,7 @@
 
 import threading
 from collections.abc import Callable
+lazy import asyncio
 
 from factorywager import Change
 from factorywager.stores.abilities import Watches
@@ -75,8 +76,6 @@ class _WatchThread:
                 if self._over.is_set():
                     return
         else:
-            import asyncio
-
             asyncio.run(self._follow_asynchronously())
 
     async def _follow_asynchronously(self) -> None:

@@ -18,9 +18,12 @@ from factorywager.model import __version__
 from factorywager.model.ref import describe_store
 from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 from factorywager.system.files.private import check_writable
+lazy from factorywager.addons.bench import chart, report
+lazy from factorywager.addons.bench.analysis import analyze_results
+lazy from factorywager.addons.bench.cases import Bench
 
 if TYPE_CHECKING:
-    from factorywager.addons.bench.cases import Bench, BenchOutcome
+    from factorywager.addons.bench.cases import BenchOutcome
     from factorywager.flow.progress import Progress
 
     from .documents import Benchmark
@@ -43,10 +46,6 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[Benchmark]:
     # Outside the layers (see addons/bench/__init__.py), so imported only when the command runs.
-    from factorywager.addons.bench import chart, report
-    from factorywager.addons.bench.analysis import analyze_results
-    from factorywager.addons.bench.cases import Bench
-
     bench = Bench(session.operations)
     if options.dry_run:
         return _report_dry_run(session, options, bench)
@@ -67,8 +66,6 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
 
 def _report_dry_run(session: Session, options: Options, bench: Bench) -> Result[Benchmark]:
     """Report on a dry run, which checks that the entries and the chart could be written."""
-    from factorywager.addons.bench import report
-
     session.run(bench.check_writable())
     if options.svg is not None:
         check_writable(str(Path(options.svg) if Path(options.svg).exists() else Path(options.svg).absolute().parent))

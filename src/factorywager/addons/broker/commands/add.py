@@ -28,6 +28,8 @@ from factorywager.model.shell import quote_argument
 from factorywager.project.delivery import check_declared
 from factorywager.project.manifest.requests import AllowedRequest, parse_host, parse_request_rule
 from factorywager.project.trust import Trust
+lazy from factorywager.detection.tokens import ISSUER_API_PATTERNS, identify_token
+lazy from factorywager.project.kinds.registry import parse_type
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import Declaration
@@ -40,8 +42,6 @@ def parse_rule_argument(
     text: str, read: Callable[[str], AllowedRequest] = parse_request_rule, what: str = "rule"
 ) -> AllowedRequest:
     """Parse a rule from the command line, rejecting one that contains a secret."""
-    from factorywager.detection.tokens import identify_token
-
     if identify_token(text) is not None:
         raise ArgumentValueError(
             f"the {what} contains what looks like a secret, which must not be committed in factorywager.toml"
@@ -153,9 +153,6 @@ def _build_result(
 
 def _propose_rule(session: Session, declaration: Declaration) -> AllowedRequest:
     """The rule that fits the value, or the API of the issuer in the type or name; else the user is asked."""
-    from factorywager.detection.tokens import ISSUER_API_PATTERNS
-    from factorywager.project.kinds.registry import parse_type
-
     kind, options = parse_type(declaration.type)
     issuer = options.get("issuer") if kind.name == "token" else None
     words = declaration.variable.lower().split("_")

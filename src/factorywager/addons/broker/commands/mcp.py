@@ -17,6 +17,10 @@ from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.errors import ArgumentValueError, UnavailableError
 from factorywager.project.location import resolve_start_directory
+lazy from factorywager.model.installation import format_extra_hint
+lazy from factorywager.running.agent_variables import read_agent_environment, restore_variables
+
+lazy from .mcp_server import build_server
 
 
 class Options(ReadingOptions):
@@ -24,18 +28,12 @@ class Options(ReadingOptions):
 
 
 def run(session: Session, options: Options) -> Result[None]:
-    from factorywager.running.agent_variables import read_agent_environment, restore_variables
-
-    from .mcp_server import build_server
-
     if options.json:
         raise ArgumentValueError(
             "--json cannot be used with `fw agent mcp`, which needs standard output for MCP messages",
             hint="remove --json",
         )
     if find_spec("h11") is None:
-        from factorywager.model.installation import format_extra_hint
-
         raise UnavailableError("the MCP server requires the `agents` extra", hint=format_extra_hint("agents"))
     if options.directory is not None:
         os.chdir(resolve_start_directory(options.directory))

@@ -2,14 +2,19 @@
 
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
+lazy from pathlib import Path
+lazy from traceback import format_tb
 
 from factorywager.cli.output import adapt_program_name
 from factorywager.errors import ArgumentValueError, FactoryWagerError
 from factorywager.model import __version__
 from factorywager.model.paths import get_unresolved_directory
 from factorywager.model.settings import BROKER_ENV
+lazy from factorywager.addons.integrations.setup.codex import load_toml
 
 from .mcp_protocol import McpServer, ToolCall
+lazy from .mcp_project import AgentProject
+lazy from .mcp_tools import AgentTools
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -131,9 +136,6 @@ def build_server(
     """
 
     def call_tool(call: ToolCall) -> Mapping[str, Any]:
-        from .mcp_project import AgentProject
-        from .mcp_tools import AgentTools
-
         if not is_restored and call.client.startswith("codex") and _is_codex_entry_outdated():
             call.warnings.append(_OUTDATED)
         arguments = _check_arguments(call)
@@ -144,8 +146,6 @@ def build_server(
         if isinstance(error, FactoryWagerError):
             return f"{error}\n{adapt_program_name(error.hint)}" if error.hint else str(error)
         if debug:
-            from traceback import format_tb
-
             output.note("".join(format_tb(error.__traceback__)))
         return f"internal error ({type(error).__name__}); this is a bug in FactoryWager"  # its text may have a value
 
@@ -155,10 +155,6 @@ def build_server(
 
 def _is_codex_entry_outdated() -> bool:
     """Whether the nearest Codex configuration with our server lacks the variable that leads to the broker."""
-    from pathlib import Path
-
-    from factorywager.addons.integrations.setup.codex import load_toml
-
     current = Path(get_unresolved_directory())
     for directory in (current, *current.parents, Path.home()):
         path = directory / ".codex" / "config.toml"

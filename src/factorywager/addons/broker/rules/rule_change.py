@@ -5,6 +5,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
+lazy from difflib import ndiff
 
 from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError
 from factorywager.formats.structured.toml_editing import (
@@ -23,6 +24,7 @@ from factorywager.project.manifest_file import ManifestChange, ManifestFile, fin
 from factorywager.project.manifest_search import ManifestSearch
 from factorywager.project.project import Project, load_project
 from factorywager.project.trust import Trust
+lazy from factorywager.addons.sandbox.manifests import record_own_change
 
 
 class RuleChange(NamedTuple):
@@ -46,8 +48,6 @@ class RuleChange(NamedTuple):
     @property
     def difference(self) -> list[str]:
         """The lines that change, for a person, below the name of the file and the header of their table."""
-        from difflib import ndiff
-
         before, after = self.file.text.splitlines(), self.change.after.decode("utf-8-sig").splitlines()
         lines = [line for line in ndiff(before, after) if line[1:].strip()]
         changed = [line for line in lines if line[0] in "+-"]
@@ -74,8 +74,6 @@ class RuleChange(NamedTuple):
             if self._is_only_change(project.manifest.document, after.manifest.document):
                 Trust().allow(after)
         if sys.platform == "linux":
-            from factorywager.addons.sandbox.manifests import record_own_change
-
             with suppress(OSError, FactoryWagerError):  # the rule is written; at worst, a sandbox warns about it
                 record_own_change(self.change)
         return Trust().is_allowed(load_project(None, selected, os.environ, __version__))

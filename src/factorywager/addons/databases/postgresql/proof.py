@@ -7,11 +7,11 @@ from factorywager.errors import PlatformError
 from factorywager.system.database_tls.policy import TlsPolicy, UnverifiedServerError
 
 from . import messages
+lazy from .scram import Scram
 
 if TYPE_CHECKING:
     from ssl import SSLObject, SSLSocket
 
-    from .scram import Scram
 
 # As `require_auth` names them
 _METHODS: Final = {
@@ -99,8 +99,6 @@ class PasswordProof:
             raise PlatformError(f"{self._place} does not offer channel binding, but channel_binding=require is set")
 
     def _begin_scram(self, body: bytes) -> bytes:
-        from .scram import Scram  # scramp is slow to import
-
         self._scram = Scram(self._login.password, body.decode("ascii", "replace").split("\0"), self._channel)
         if not self._scram.mechanism.endswith("-PLUS"):
             self._reject_unbound()

@@ -8,6 +8,7 @@ from factorywager.errors import FactoryWagerError, NotFoundError
 from factorywager.flow import Flow
 from factorywager.model import Ref, Version
 from factorywager.operations import Operations
+lazy from factorywager.project.migrated.file_references import find_file_references
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import Declaration
@@ -41,8 +42,6 @@ def read_entry_details(
         resolver: of this directory's project; raises `NotFoundError` outside of one.
         variable: the project's, if it has one for the entry.
     """
-    from factorywager.project.migrated.file_references import find_file_references
-
     versions: Sequence[Version] = ()
     with suppress(FactoryWagerError):  # the store keeps none
         versions = (yield from operations.versions(ref))[::-1]

@@ -26,6 +26,8 @@ from factorywager.operations.tool_credentials import find_login
 from factorywager.project.dotenv.request import make_name_filter
 from factorywager.project.inventory import Inventory
 from factorywager.system.launch import NotStartedError
+lazy from factorywager.addons.forwarding.endpoint import SocketEndpoint
+lazy from factorywager.system.libc import disable_core_dumps
 
 
 class ForwardingOptions(ScopedOptions):
@@ -66,9 +68,6 @@ def serve_secrets(
         prepare: gets the socket's path once it is ready, and returns the command.
     """
     assert sys.platform != "win32"
-    from factorywager.addons.forwarding.endpoint import SocketEndpoint
-    from factorywager.system.libc import disable_core_dumps
-
     disable_core_dumps()
     with closing(SocketEndpoint(directory)) as endpoint, closing(ForwardedSecrets()) as snapshot:
         _read_secrets(session, options, program, snapshot)

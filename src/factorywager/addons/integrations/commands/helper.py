@@ -20,6 +20,15 @@ from factorywager.model import Secret
 from factorywager.model.credential_request import HELPER_TOOLS, CredentialRequest, ToolReply, require_single_line
 from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.model.settings import FORWARDED_STORE, has_broker_address
+lazy from factorywager.addons.integrations.helpers.failures import record_failure
+lazy from factorywager.addons.integrations.helpers.git import find_approved_login
+lazy from factorywager.addons.integrations.helpers.git_plaintext import erase_plaintext, may_save_plaintext
+lazy from factorywager.addons.integrations.helpers.lookup import has_credentials, respond
+lazy from factorywager.addons.integrations.helpers.ssh_agent import ADD_KEY, add_key
+lazy from factorywager.addons.integrations.placeholders import should_answer
+lazy from factorywager.cli.terminal.secret_input import read_stdin
+lazy from factorywager.stores.forwarded.own_store import find_local_store
+lazy from factorywager.system.files.reading import read_file_text
 
 if TYPE_CHECKING:
     from factorywager.addons.integrations.interfaces import ForwardingTool, GreetingTool, Tool
@@ -37,8 +46,6 @@ def run(session: Session, options: Options) -> Result[None]:
     session.purpose = options.tool
     session.output.as_json = False  # the tool's protocol sets the form of the answer
     if options.tool == "askpass" and len(options.words) == 2:  # a prompt, which a server may write, is one word
-        from factorywager.addons.integrations.helpers.ssh_agent import ADD_KEY, add_key
-
         if options.words[0] == ADD_KEY:
             session.run(add_key(options.words[1], os.environ))
             return Result()
@@ -56,13 +63,9 @@ def run(session: Session, options: Options) -> Result[None]:
 
 def _erase_git_plaintext(session: Session, options: Options, data: bytes) -> None:
     """Keep the login that git has just used out of the file of a `git credential-store` that it calls next."""
-    from factorywager.addons.integrations.helpers.git import find_approved_login
-
     login = find_approved_login(options.words, data)
     if login is None or has_broker_address():  # behind the broker, git has only a placeholder
         return
-    from factorywager.addons.integrations.helpers.git_plaintext import erase_plaintext, may_save_plaintext
-
     if may_save_plaintext(os.environ):
         warnings = session.run(erase_plaintext(login, os.environ))
         session.output.quiet = False
@@ -101,18 +104,12 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
             )
         places = question.places
         if has_broker_address():
-            from factorywager.addons.integrations.placeholders import should_answer
-
             if not should_answer(question, _read_parent_name(session)):
                 return ToolReply()
         if question.action != "store":
             session.allow_protected(program=[options.tool])
         elif question.value is None:
             question = question._replace(value=_prompt_for_value(session, question))
-        from factorywager.addons.integrations.helpers.lookup import (
-            respond,  # git often has questions that need no store
-        )
-
         service = options.service or HELPERS_SERVICE
         return session.run(respond(_choose_store(session, service, question), service, tool, question))
     except FactoryWagerError as error:
@@ -122,9 +119,6 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
 def _choose_store(session: Session, service: str, question: CredentialRequest) -> Operations:
     """Under `fw project ssh`, credentials that were not forwarded come from this machine's own store."""
     if session.settings.store == FORWARDED_STORE:
-        from factorywager.addons.integrations.helpers.lookup import has_credentials
-        from factorywager.stores.forwarded.own_store import find_local_store
-
         name = find_local_store(session.settings)
         if name is not None and not session.run(has_credentials(session.operations, service, question)):
             own_session = session.get_cached(lambda _: session.open_store(name))
@@ -135,8 +129,6 @@ def _choose_store(session: Session, service: str, question: CredentialRequest) -
 
 def _read_parent_name(session: Session) -> str:
     """The name of the program that has started this one; empty where the system does not report it."""
-    from factorywager.system.files.reading import read_file_text
-
     return read_file_text(f"/proc/{session.parent_pid}/comm", 64).strip()
 
 
@@ -151,8 +143,6 @@ def _prompt_for_value(session: Session, question: CredentialRequest) -> Secret:
 def _report_failure(
     session: Session, options: Options, tool: Tool, error: FactoryWagerError, place: str = ""
 ) -> ToolReply:
-    from factorywager.addons.integrations.helpers.failures import record_failure
-
     record_failure(options.tool, place, error)
     reply = tool.failed(error)
     if not reply.contains_error:
@@ -161,7 +151,5 @@ def _report_failure(
 
 
 def _read_input(session: Session, *, line: bool = False) -> bytes:
-    from factorywager.cli.terminal.secret_input import read_stdin
-
     with Secret.adopt(read_stdin(session.start_deadline(), line=line)).lease() as view:
         return bytes(view)

@@ -35,9 +35,13 @@ from factorywager.model.suggestions import suggest_name
 from factorywager.project.start_hooks.switches import TESTS_NOTICE
 from factorywager.stores.forwarded.own_store import find_local_store
 from factorywager.system.repositories import find_worktree_root
+lazy from factorywager.addons.integrations.setup.agents import check_server
+lazy from factorywager.addons.integrations.setup.integrations import Integrations
+lazy from factorywager.addons.integrations.setup.states import list_integration_states
+lazy from factorywager.migration.hook_fit import describe_shell_readers
 
 if TYPE_CHECKING:
-    from factorywager.addons.integrations.setup.integrations import IntegrationOutcome, Integrations
+    from factorywager.addons.integrations.setup.integrations import IntegrationOutcome
     from factorywager.addons.integrations.setup.states import IntegrationState
 
     from .documents import Integrable, Integrated, IntegratedFile
@@ -148,8 +152,6 @@ def update_start_hooks(session: Session) -> None:
 
 
 def _describe_shell_readers(session: Session) -> list[str]:
-    from factorywager.migration.hook_fit import describe_shell_readers
-
     with suppress(FactoryWagerError):  # Node's hook needs no project
         if caveat := describe_shell_readers(current.project(session)):
             return [f"{caveat}."]
@@ -157,8 +159,6 @@ def _describe_shell_readers(session: Session) -> list[str]:
 
 
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
-    from factorywager.addons.integrations.setup.integrations import Integrations
-
     # Under `fw project ssh`, the setup must outlast the connection.
     own_store = find_local_store(session.settings, create=bool(tool))
     return Integrations(
@@ -244,8 +244,6 @@ def _report_outcome(
 
 
 def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
-    from factorywager.addons.integrations.setup.agents import check_server
-
     states = _list_configurations(session)
     # All agents start the same MCP server, so one check covers them.
     if any(state.tool in AGENTS and state.integrated for state in states):
@@ -268,8 +266,6 @@ def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
 
 def _list_configurations(session: Session) -> list[IntegrationState]:
     """Return the state of each tool and agent here, and then the other files that were set up."""
-    from factorywager.addons.integrations.setup.states import list_integration_states
-
     root = _find_project(session)
     states = list_integration_states(root=root or _find_checkout())
     try:

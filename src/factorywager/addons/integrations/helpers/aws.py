@@ -7,6 +7,7 @@ import json
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final
+lazy import datetime
 
 from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError
 from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply
@@ -48,16 +49,14 @@ def parse_keys(text: str) -> dict[str, str]:
 
 
 def _is_past(text: str) -> bool:
-    from datetime import UTC, datetime
-
     try:
-        moment = datetime.fromisoformat(text)
+        moment = datetime.datetime.fromisoformat(text)
     except ValueError:
         raise CorruptError(
             "the AWS credentials have an invalid expiration time",
             hint="use an RFC 3339 timestamp, for example 2030-01-31T12:00:00Z",
         ) from None
-    return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)) <= datetime.now(UTC)
+    return (moment if moment.tzinfo else moment.replace(tzinfo=datetime.UTC)) <= datetime.datetime.now(datetime.UTC)
 
 
 def failed(error: FactoryWagerError) -> ToolReply:

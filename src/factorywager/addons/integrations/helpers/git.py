@@ -18,6 +18,7 @@ from factorywager.model.credential_request import (
     require_single_line,
 )
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.formats.names import may_be_secret
 
 # The name beside a token for any user: GitHub, GitLab and Azure take every name, and gh gives this one.
 TOKEN_USER: Final = "x-access-token"  # noqa: S105
@@ -72,8 +73,6 @@ def is_token(user: str | None) -> bool:
     """Whether a token stands in the user's place: lists, errors and the audit log would show it in an entry's name."""
     if user is None or not _has_token_shape(user):
         return False
-    from factorywager.formats.names import may_be_secret
-
     return may_be_secret(user)
 
 

@@ -9,9 +9,16 @@ import os
 import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
+lazy from itertools import dropwhile
 
 from factorywager.model.paths import identify_path
 from factorywager.system.files.reading import read_regular_file
+lazy from factorywager.addons.integrations.setup.git_config import covers_url, list_helpers, list_settings_here
+lazy from factorywager.addons.integrations.setup.git_helpers import describe_plaintext_helper, is_default_store, is_own
+lazy from factorywager.system.detached import start_detached
+lazy from factorywager.system.processes import Command, find_program, python_argv
+
+lazy from . import git_eraser
 
 if TYPE_CHECKING:
     from factorywager.addons.integrations.setup.git_config import GitSetting
@@ -49,13 +56,6 @@ def erase_plaintext(attributes: Mapping[str, str], environment: Mapping[str, str
     Raises:
         PlatformError, DeadlineError: git or the eraser cannot be run.
     """
-    from factorywager.addons.integrations.setup.git_config import list_settings_here
-    from factorywager.addons.integrations.setup.git_helpers import describe_plaintext_helper, is_default_store
-    from factorywager.system.detached import start_detached
-    from factorywager.system.processes import Command, find_program, python_argv
-
-    from . import git_eraser
-
     git = find_program("git", environment)
     settings = yield from list_settings_here(git, environment)
     keys = [key for key in ("protocol", "host", "path", "username", "password") if key in attributes]
@@ -77,11 +77,6 @@ def erase_plaintext(attributes: Mapping[str, str], environment: Mapping[str, str
 
 def _find_later_helpers(settings: list[GitSetting], attributes: Mapping[str, str]) -> list[GitSetting]:
     """Return the helpers that git calls after ours, and that write plaintext."""
-    from itertools import dropwhile
-
-    from factorywager.addons.integrations.setup.git_config import covers_url, list_helpers
-    from factorywager.addons.integrations.setup.git_helpers import is_own
-
     host = f"{attributes.get('protocol')}://{attributes.get('host', '')}"
     # Git chooses its helpers by the whole URL, but does not tell them the path, so each section of the host may apply.
     urls = [host, *(setting.url for setting in settings if covers_url(host, setting.url))]

@@ -15,6 +15,9 @@ from factorywager.model.credential_request import CredentialRequest, FoundCreden
 from factorywager.model.settings import has_broker_address, is_sandboxed
 from factorywager.operations import Operations
 from factorywager.operations.tool_credentials import ToolEntry, find_candidates, rank_entries, read_first
+lazy from factorywager.addons.integrations.passwords import reject_deletion
+lazy from factorywager.addons.integrations.placeholders import swap_for_placeholder
+lazy from factorywager.addons.integrations.sandboxed import find_placeholder
 
 if TYPE_CHECKING:
     from factorywager.addons.integrations.interfaces import Tool
@@ -28,14 +31,10 @@ def respond(operations: Operations, service: str, tool: Tool, question: Credenti
         StoreError: the store could not be asked, or holds a value that the tool cannot take: answer with `Tool.failed`.
     """
     if question.action == "get" and is_sandboxed():
-        from factorywager.addons.integrations.sandboxed import find_placeholder
-
         placeholder = find_placeholder(question.places, format_credential_name(question.tool, question.places[-1]))
         return tool.answer(question, FoundCredential(question.user or "", Secret(placeholder)))
     credential = yield from look_up(operations, service, question)
     if credential is not None and has_broker_address():
-        from factorywager.addons.integrations.placeholders import swap_for_placeholder
-
         credential = yield from swap_for_placeholder(question, credential, Deadline(operations.timeout))
     try:
         return tool.answer(question, credential)
@@ -164,8 +163,6 @@ def _read_erasable(
     except LockedError as error:
         if not error.is_protected:
             raise
-        from factorywager.addons.integrations.passwords import reject_deletion
-
         raise reject_deletion(operations, Ref(error.service or service, error.name or entries[0].name)) from None
 
 

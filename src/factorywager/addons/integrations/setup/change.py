@@ -9,9 +9,12 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from shlex import quote
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
+lazy import json
 
 from factorywager.errors import ConflictError, CorruptError, NotFoundError
 from factorywager.model.paths import identify_path
+lazy from factorywager.system.files.exchange import read_if_exists
+lazy from factorywager.system.files.reading import FileKind
 
 type Exists = Callable[[str], bool]
 
@@ -115,9 +118,6 @@ def build_launcher(path: str, text: str | None, program: str, beginning: str = S
         name = program.rpartition("/")[2]
         return f'{beginning}program={quote(program)}\n[ -x "$program" ] || program={name}\nexec "$program" "$@"\n'
     if text is None:
-        from factorywager.system.files.exchange import read_if_exists
-        from factorywager.system.files.reading import FileKind
-
         # an installer's launcher has the path of its Python, so it works under any name and in any directory
         launcher = read_if_exists(identify_path(program), FileKind("an executable", 16 << 20))
         if not is_executable(launcher):
@@ -184,8 +184,6 @@ def parse_json_object(text: str | None, path: str) -> dict[str, Any]:
     Raises:
         CorruptError: the file holds something else.
     """
-    import json
-
     try:
         document: Any = json.loads(text) if text and text.strip() else {}
     except ValueError:
@@ -197,8 +195,6 @@ def parse_json_object(text: str | None, path: str) -> dict[str, Any]:
 
 def format_json_like(document: Mapping[str, Any], template: str | None) -> str:
     """JSON as docker and terraform write it, with the indentation of the former text."""
-    import json
-
     _, _, first = (template or "").partition("\n")
     indent = first[: len(first) - len(first.lstrip(" \t"))] or "\t"
     return json.dumps(document, indent=indent, ensure_ascii=False) + (

@@ -16,6 +16,8 @@ from factorywager.errors import CorruptError, NotFoundError
 from factorywager.flow import Flow
 from factorywager.model import Secret
 from factorywager.model.credential_request import CredentialRequest, FoundCredential, format_credential_name
+lazy from factorywager.formats.structured.yaml_tree import read_documents
+lazy from factorywager.system.files.reading import decode_file_text, encode_file_text
 
 from .change import (
     Exists,
@@ -230,9 +232,6 @@ def _parse_users(text: str, path: str) -> list[tuple[str, object]]:
     Raises:
         CorruptError: it is neither JSON nor YAML.
     """
-    from factorywager.formats.structured.yaml_tree import read_documents
-    from factorywager.system.files.reading import decode_file_text, encode_file_text
-
     text = decode_file_text(encode_file_text(text))
     document: Any
     try:
@@ -272,8 +271,6 @@ def _is_complete(fields: Mapping[str, str]) -> bool:
 
 def _find_plugin(block: str) -> tuple[str, str]:
     """The lines of our plug-in in a user's block, which kubectl reformats, and the name that it asks for."""
-    from factorywager.formats.structured.yaml_tree import read_documents
-
     match = _EXEC.search(block)
     if match and _OWN_COMMAND in match[0]:
         plugin = read_documents(match[0], "the kubeconfig")[0]["exec"]

@@ -9,6 +9,8 @@ from factorywager.flow import Flow
 from factorywager.model import Ref
 from factorywager.model.ref import HELPERS_SERVICE, describe_store
 from factorywager.operations.tool_credentials import rank_entries
+lazy from factorywager.addons.integrations.passwords import Passwords
+lazy from factorywager.operations.follow import follow
 
 if TYPE_CHECKING:
     from factorywager.operations import Operations
@@ -92,9 +94,6 @@ class StoredLogins:
 
 def read_stored_value(operations: Operations, entry: Entry) -> Flow[str | None]:
     """Return what a tool gets for an entry, which may refer to another one."""
-    from factorywager.addons.integrations.passwords import Passwords
-    from factorywager.operations.follow import follow
-
     if entry[0] != HELPERS_SERVICE:
         return (yield from Passwords(operations).get(*entry))
     value = yield from operations.get(Ref(*entry))

@@ -19,6 +19,7 @@ from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.model.reference import SCHEME, format_reference
 from factorywager.running.npm_files import LEGACY_REFERENCE, LOGIN_LINE, list_missing_variables, list_npm_files
 from factorywager.system.processes import python_argv
+lazy from factorywager.formats.tool_files.npmrc import parse_npmrc_value, quote_npmrc_value
 
 from .change import LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
 from .logins import StoredLogins
@@ -35,8 +36,6 @@ paths = list_npm_files
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
-    from factorywager.formats.tool_files.npmrc import parse_npmrc_value  # `run` needs none of it
-
     listed, text = texts
     chosen = [normalize_registry(place) for place in places]
     plaintext: list[re.Match[str]] = []
@@ -83,8 +82,6 @@ def restore_tokens(
     texts: Sequence[str | None], logins: StoredLogins, is_chosen: Callable[[str, str], bool]
 ) -> Flow[Sequence[str | None]]:
     """Move logins from our list back to the user's file, chosen by their registry and the name of their entry."""
-    from factorywager.formats.tool_files.npmrc import quote_npmrc_value
-
     listed, npmrc = (text or "" for text in texts)
     references = [login for login in LOGIN_LINE.finditer(listed) if login[4].startswith(SCHEME)]
     keys_in_npmrc = set()

@@ -20,6 +20,7 @@ from factorywager.model.settings import INTERACTIVE, REASON, STORE
 from factorywager.model.shell import join_arguments
 from factorywager.operations import Operations
 from factorywager.system.processes import Command, ProcessResult, RunProcess, find_program
+lazy from factorywager.stores.registry import open_store_lazily
 
 from .change import LoginCall, ToolLogin
 
@@ -123,8 +124,6 @@ class LoginVerifier:
 
     def _is_locked(self, login: ToolLogin) -> Flow[bool]:
         """Whether a program that may not prompt cannot open the store, though this one has."""
-        from factorywager.stores.registry import open_store_lazily
-
         operations = Operations(open_store_lazily(self._store))
         try:
             value = yield from operations.get(

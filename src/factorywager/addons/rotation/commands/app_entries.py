@@ -28,6 +28,7 @@ from factorywager.project.manifest.policy import parse_seconds
 from factorywager.project.service_projects import map_services_to_projects
 from factorywager.project.workspace import find_copy_error
 from factorywager.stores.team.file import STORE
+lazy from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES
 
 from .report import warn_of_copy
 from .team_mirror import TeamStores
@@ -154,8 +155,6 @@ class _Matcher:
         return {ref: self._describe(ref, text) for ref, text in containing.items()}
 
     def _describe(self, ref: Ref, text: str) -> AppValue:
-        from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES
-
         session, declaration = self._session, self._declared[ref]
         names = list(ADDRESS_VARIABLES)
         if (suffix := _PASSWORD_SUFFIX.search(declaration.variable)) is not None:

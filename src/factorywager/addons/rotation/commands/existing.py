@@ -17,6 +17,7 @@ from .host_question import HostQuestion
 from .opening import open_team_rotations
 from .report import build_rotations_result, label_rotated
 from .team_mirror import TeamStores, is_team_selected
+lazy from .due import report_hosts, resume_rotations
 
 if TYPE_CHECKING:
     from factorywager.addons.rotation.record import RotationRecord
@@ -132,8 +133,6 @@ def _remind_to_commit(session: Session, selected: _Found, own: Rotations) -> Non
 def _resume(
     session: Session, options: Options, selected: _Found, others: list[Journal[RotationRecord]]
 ) -> Result[RotationsShown]:
-    from .due import report_hosts, resume_rotations
-
     notes = _point_to_others(session, others, "--resume")
     if not selected:
         return build_rotations_result(session, [], notes or "No rotations to resume.")

@@ -17,6 +17,7 @@ from factorywager.cli.terminal.secret_input import read_secret
 from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref
 from factorywager.model.ref import escape_text
+lazy from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES, DOTENV_PREFIX
 
 from .host_question import HostQuestion
 from .team_mirror import TeamMirror, TeamStores, is_team_selected
@@ -78,8 +79,6 @@ def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: M
 
 def _read_address_settings(session: Session, ref: Ref) -> Flow[dict[str, str]]:
     """Return ``PGPORT`` and the like from the project's dotenv files: the app gets them, and so must a timer."""
-    from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES, DOTENV_PREFIX
-
     project = find_project(session, ref.service) or current.project(session)
     with closing(current.create_resolver(session, project)) as resolver:
         outcomes = yield from resolver.read_settings(ADDRESS_VARIABLES, unlock=False)

@@ -57,6 +57,7 @@ from factorywager.model.storable import EmptyValueError
 from factorywager.project.team.file import TeamFileIndex
 from factorywager.project.trust import Trust
 from factorywager.system.timers import AUTO, KINDS
+lazy from factorywager.addons.rotation.exposure import describe_unfinished
 
 from .app_entries import add_app_entries, add_declared_overlap, find_app_entries, list_app_services
 from .existing import manage_existing
@@ -72,6 +73,10 @@ from .report import (
     warn_of_kept_secrets,
 )
 from .revoking import parse_issuer_url, revoke_after_leak
+lazy from .due import rotate_due, show_plan
+lazy from .exposed import rotate_exposed
+lazy from .incident import IncidentRotation
+lazy from .timer import install_rotation_timer
 
 if TYPE_CHECKING:
     from .documents import RotationsShown
@@ -203,12 +208,8 @@ COMPLETERS = {"driver": lambda **_: list(list_driver_names())}
 def run(session: Session, options: Options) -> Result[RotationsShown]:
     options.check()
     if options.install_timer is not None:
-        from .timer import install_rotation_timer
-
         return install_rotation_timer(session, options, options.install_timer)
     if options.exposed:
-        from .exposed import rotate_exposed
-
         return rotate_exposed(session, options, _group_options(options.given))
     if options.name is not None:
         session = choose_session(session, options.name)
@@ -240,8 +241,6 @@ def _choose_app_entries(session: Session, options: Options) -> tuple[Session, li
 
 def _warn_of_unfinished(session: Session) -> None:
     """After Ctrl-C, the target may already reject the stored value."""
-    from factorywager.addons.rotation.exposure import describe_unfinished
-
     session.disable_prompts()
     hints = get_hint_builder(session)
     services = [*session.services, *list_app_services(session)]
@@ -255,14 +254,10 @@ def _dispatch(
     if not (options.due or options.plan):
         session.allow_protected()
     if options.all:
-        from .incident import IncidentRotation
-
         session.require_not_foreign(session.service)  # the checklist would take the owner's secrets for deleted
         perform = partial(_perform_leaked, session, rotations)
         return IncidentRotation(session, options, rotations, partial(_build_task, session, options), perform).run()
     if options.due or options.plan:
-        from .due import rotate_due, show_plan
-
         if options.plan:
             return show_plan(session)
         return rotate_due(session, rotations, dry_run=options.dry_run)

@@ -9,6 +9,8 @@ from factorywager.errors import ConflictError, InteractionNotAllowedError, Inter
 from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
 from factorywager.model.ref import format_ref_arguments
+lazy from factorywager.stores.rest import fetch_page
+lazy from factorywager.system.http import HttpClient
 
 OPTIONS: Final = {
     "page": "web page where tokens are created and revoked",
@@ -50,9 +52,6 @@ class ManualDriver:
         yield from ()
 
     def verify(self, value: Secret) -> Flow[bool]:
-        from factorywager.stores.rest import fetch_page
-        from factorywager.system.http import HttpClient
-
         headers = {"Authorization": f"Bearer {Secret(value.bytes).reveal()}"}
         deadline = Deadline(self._means.operations.timeout)
         reply = yield from fetch_page(HttpClient(), str(self._check), deadline, headers)

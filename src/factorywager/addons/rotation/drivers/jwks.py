@@ -20,6 +20,8 @@ from factorywager.project.manifest.policy import parse_seconds
 from factorywager.system.files.exchange import read_if_exists
 from factorywager.system.files.reading import FileKind
 from factorywager.system.files.writing import write_atomically
+lazy from factorywager.stores.rest import fetch_page
+lazy from factorywager.system.http import HttpClient
 
 OPTIONS: Final = {
     "file": "JWKS file that holds the public keys",
@@ -98,9 +100,6 @@ class JwksDriver:
         return read_if_exists(self._path, _KIND) or b'{"keys": []}'
 
     def _fetch(self) -> Flow[bytes]:
-        from factorywager.stores.rest import fetch_page
-        from factorywager.system.http import HttpClient
-
         reply = yield from fetch_page(HttpClient(), str(self._url), Deadline(self._timeout))
         if reply.status != 200:
             raise PlatformError(f"cannot read the published keys: {self._url} returned HTTP {reply.status}")

@@ -6,6 +6,7 @@ atomic. The user's ssh configuration is not read: another key in it would make e
 
 from functools import partial
 from typing import Final
+lazy from shlex import join
 
 from factorywager.addons.rotation.driver import Facts, Means
 from factorywager.addons.rotation.key_pairs import new_ssh_key, public_ssh_key
@@ -13,6 +14,8 @@ from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
 from factorywager.flow import Deadline, Flow, Work
 from factorywager.model import Secret
 from factorywager.model.shell import redirect_input
+lazy from factorywager.system.processes import Command, RunProcess, find_program
+lazy from factorywager.system.supervision.private_folder import open_private_folder
 
 OPTIONS: Final = {
     "host": "user and server: USER@HOST",
@@ -124,11 +127,6 @@ class SshKeyDriver:
         return logs_in
 
     def _run_blocking(self, key: bytes, script: str, words: tuple[str, ...]) -> bool:
-        from shlex import join
-
-        from factorywager.system.processes import Command, RunProcess, find_program
-        from factorywager.system.supervision.private_folder import open_private_folder
-
         environment = self._means.environment
         files = open_private_folder(environment)
         try:

@@ -4,6 +4,7 @@ They open more than registries, so the command gets placeholders only for hosts 
 """
 
 from urllib.parse import unquote, urlsplit
+lazy import netrc
 
 from factorywager.detection.login import decode_password
 from factorywager.errors import CorruptError
@@ -20,8 +21,6 @@ def load_netrc(registries: Registries) -> None:
     path = registries.environment.get("NETRC") or f"{registries.home}/.netrc"
     if not registries.read_user_file(path) or not registries.servers:
         return
-    import netrc
-
     try:
         entries = netrc.netrc(path)
     except netrc.NetrcParseError, ValueError:

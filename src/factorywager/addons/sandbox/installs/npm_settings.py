@@ -9,6 +9,8 @@ from shutil import which
 from typing import Final
 
 from factorywager.model.settings import PREFIX
+lazy from factorywager.addons.integrations.setup import npm
+lazy from factorywager.formats.tool_files.npmrc import parse_npmrc_value
 
 from .registries import TOKEN_LENGTH, Registries, RegistryServer, has_secret_name, parse_server, remove_logins
 
@@ -32,8 +34,6 @@ _STANDARD_TOKEN_VARIABLES: Final = {
 
 def load_npm_settings(registries: Registries) -> str | None:
     """Give the command the user's settings, and return the directory of pnpm's store if they name one."""
-    from factorywager.addons.integrations.setup import npm
-
     environment = registries.environment
     listed, user_file = npm.paths(environment, registries.home, os.path.lexists)
     variables = {re.sub(r"(?i)^p?npm_config_", "", name): name for name in environment if _is_setting(name)}
@@ -116,8 +116,6 @@ def _format_line(key: str, value: str) -> str:
 def _unquote(text: str) -> str:
     if not re.search(r"""["';#\\]""", text):
         return text.strip()
-    from factorywager.formats.tool_files.npmrc import parse_npmrc_value  # most lines need none of it
-
     return parse_npmrc_value(text)
 
 

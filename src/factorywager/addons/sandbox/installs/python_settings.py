@@ -2,6 +2,7 @@
 
 import re
 from typing import Any, Final
+lazy import configparser
 
 from factorywager.errors import CorruptError
 
@@ -74,8 +75,6 @@ def _load_pip_files(registries: Registries) -> bool:
     texts = {path: text for path in paths if override != "/dev/null" and (text := registries.read_user_file(path))}
     sections: dict[str, dict[str, str]] = {}
     for path, text in texts.items():
-        import configparser
-
         parser = configparser.RawConfigParser()
         try:
             parser.read_string(text)

@@ -29,6 +29,9 @@ from .npm_settings import load_npm_settings
 from .registries import Registries, RegistryServer, parse_server
 from .variables import NOWHERE, select_variables
 from .workspace import find_outer_repository, passes_through, read_text
+lazy from .cargo_settings import load_cargo_settings
+lazy from .node_tool_settings import load_node_tool_settings
+lazy from .python_settings import load_python_settings
 
 _CLAIMED_SETTINGS: Final = ("/.npmrc", "/etc/npmrc", "/pnpm/rc", "/pip.conf", "/uv/uv.toml")
 _OTHER_TOOL_SETTINGS: Final = ("/settings.xml", "/.condarc", "gemrc")
@@ -237,17 +240,11 @@ def _load_settings(installation: InstallTarget, registries: Registries, hosts: C
             of_git.update(filter(None, [parse_server(word)] if "git" in word else ()))
     store = None
     if NODE in installation.ecosystems:
-        from .node_tool_settings import load_node_tool_settings
-
         store = load_npm_settings(registries)
         load_node_tool_settings(registries, installation.root)
     if PYTHON in installation.ecosystems:
-        from .python_settings import load_python_settings
-
         load_python_settings(registries, installation.root)
     if CARGO in installation.ecosystems:
-        from .cargo_settings import load_cargo_settings
-
         of_git |= load_cargo_settings(registries, installation.root)
     if PYTHON in installation.ecosystems or of_git:
         load_netrc(registries)

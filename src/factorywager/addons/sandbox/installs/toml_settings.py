@@ -2,8 +2,10 @@
 
 from collections.abc import Callable, Mapping
 from typing import Any
+lazy import tomllib
 
 from factorywager.errors import CorruptError
+lazy from factorywager.formats.structured.toml_writing import write_document
 
 from .registries import Registries, has_secret_name
 
@@ -16,8 +18,6 @@ def read_user_toml(registries: Registries, path: str) -> dict[str, Any]:
     """
     if not (text := registries.read_user_file(path)):
         return {}
-    import tomllib
-
     try:
         return tomllib.loads(text)
     except ValueError:
@@ -30,7 +30,6 @@ def write_toml(table: Mapping[str, Any], conceal: Callable[[str, str], str]) -> 
     Args:
         conceal: takes a key and its text, and returns the text to write.
     """
-    from factorywager.formats.structured.toml_writing import write_document
 
     def redact(key: str, value: Any) -> Any:
         if isinstance(value, dict):

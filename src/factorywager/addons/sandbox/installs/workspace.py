@@ -9,12 +9,16 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
+lazy import tomllib
+lazy from shutil import which
 
 from factorywager.addons.sandbox.mounts import list_private_directories
 from factorywager.addons.sandbox.system import SYSTEM_DIRECTORIES
 from factorywager.errors import ArgumentValueError
 from factorywager.project.location import is_within
 from factorywager.system.files.reading import decode_losslessly, read_regular_file
+lazy from factorywager.addons.sandbox.git.config import GitRunner, find_git
+lazy from factorywager.addons.sandbox.git.layout import find_repository
 
 from .installers import CARGO, NODE, PYTHON, identify_installer
 
@@ -35,8 +39,6 @@ def read_toml(path: str) -> dict[str, Any]:
     """Return a project's TOML file as a table.  The package manager reports one that is not valid."""
     if not (text := read_text(path)):
         return {}
-    import tomllib
-
     try:
         return tomllib.loads(text)
     except ValueError, RecursionError:
@@ -141,8 +143,6 @@ def _matches(pattern: Sequence[str], parts: Sequence[str]) -> bool:
 
 def find_environments(command: Sequence[str], environment: Mapping[str, str], root: str, home: str) -> list[str]:
     """Return the virtual environments outside the project that the user has activated or named."""
-    from shutil import which
-
     programs = [which(command[0], path=environment.get("PATH")) or ""]
     if identify_installer(command)[0] != "pip":  # only pip installs into the environment that it is in
         programs = []
@@ -168,9 +168,6 @@ def find_outer_repository(root: str, home: str) -> list[str]:
     """Return the git directory of a worktree or submodule, if the project is one.  Builds ask git for their version."""
     if not os.path.isfile(f"{root}/.git"):
         return []
-    from factorywager.addons.sandbox.git.config import GitRunner, find_git
-    from factorywager.addons.sandbox.git.layout import find_repository
-
     program = find_git(root)
     repository = None if program is None else find_repository(GitRunner(program), root, home)
     if repository is None or repository.top != root or is_within(repository.common, root):

@@ -12,6 +12,7 @@ from factorywager.cli.options import CommonOptions
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.errors import InteractionNotAllowedError, UnavailableError
+lazy from factorywager.model.installation import format_extra_hint
 
 
 class Options(CommonOptions):
@@ -30,8 +31,6 @@ def run(session: Session, options: Options) -> Result[None]:
     except ModuleNotFoundError as error:
         if error.name is None or not error.name.startswith(("textual", "rich")):
             raise
-        from factorywager.model.installation import format_extra_hint
-
         raise UnavailableError("the terminal UI requires the Textual package", hint=format_extra_hint("ui")) from None
     session.interactive = False  # the screen is the app's, so no key's plugin may ask on it
     app = OverviewApp(options)

@@ -9,6 +9,8 @@ from factorywager.cli.options import DryRunOptions
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.model.plurals import format_count
+lazy from factorywager.middleware.audit.switching import get_log_directory, turn_off
+lazy from factorywager.middleware.audit.writing import read_log_state
 
 from .on import build_state_document
 
@@ -21,9 +23,6 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[AuditState]:
-    from factorywager.middleware.audit.switching import get_log_directory, turn_off
-    from factorywager.middleware.audit.writing import read_log_state
-
     state = session.run(turn_off(dry_run=options.dry_run))
     if state is None:
         before = read_log_state(get_log_directory())

@@ -17,6 +17,8 @@ from factorywager.errors import AccessDeniedError
 from factorywager.middleware.audit.format.state import CLEAR_NAMES, DURABLE, ON, REQUIRED, LogState
 from factorywager.model.ref import describe_store, escape_text
 from factorywager.model.settings import is_behind_broker
+lazy from factorywager.middleware.audit.switching import get_log_directory, turn_on
+lazy from factorywager.middleware.audit.writing import read_log_state
 
 if TYPE_CHECKING:
     from .documents import AuditState
@@ -29,9 +31,6 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[AuditState]:
-    from factorywager.middleware.audit.switching import get_log_directory, turn_on
-    from factorywager.middleware.audit.writing import read_log_state
-
     chosen = {REQUIRED: options.required, CLEAR_NAMES: options.clear_names, DURABLE: options.durable}
     flags = sum((switch for switch, is_set in chosen.items() if is_set), 0)
     path = get_log_directory()

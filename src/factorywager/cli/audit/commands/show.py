@@ -17,6 +17,7 @@ from datetime import UTC, date, datetime
 from functools import partial
 from time import sleep
 from typing import TYPE_CHECKING, Final, NoReturn
+lazy from json import dumps
 
 from factorywager.cli.audit.display import is_routine, label_entries, label_program, label_reason
 from factorywager.cli.audit_log import follow_events, read_latest_events
@@ -101,8 +102,6 @@ def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
 
 def _follow(session: Session, options: Options) -> NoReturn:
     """Print each new record that the options ask for, until the user or the reader of stdout ends it."""
-    from json import dumps
-
     for event, trusted in follow_events(session, partial(sleep, _POLL_INTERVAL)):
         if _matches(session, event, options) and not _is_hidden(options, event, trusted):
             row = (

@@ -8,6 +8,7 @@ rules yet, as after `fw set`. To change an existing declaration, edit its `[secr
 
 import os
 from typing import TYPE_CHECKING, Any
+lazy import tomllib
 
 from factorywager.cli.options import DryRunOptions, ProjectOptions, argument, flag, option
 from factorywager.cli.project import current
@@ -21,6 +22,7 @@ from factorywager.project.kinds.registry import TypeSpecificationError, parse_ty
 from factorywager.project.manifest.tree import ManifestTree, parse_manifest
 from factorywager.project.manifest_file import find_nearest_manifest
 from factorywager.project.survey.env_reads.env_read import VARIABLE_NAME
+lazy from factorywager.project.inventory import take_inventory
 
 if TYPE_CHECKING:
     from factorywager.project.manifest_file import ManifestFile
@@ -42,8 +44,6 @@ def _parse_type(text: str) -> Any:
     """Parse a type's name, or its table in TOML."""
     specification: Any = text
     if text.lstrip().startswith("{"):
-        import tomllib
-
         try:
             specification = tomllib.loads(f"type = {text}")["type"]
         except ValueError, RecursionError:
@@ -136,16 +136,12 @@ def run(session: Session, options: Options) -> Result[Declared]:
 
 def _has_stored_value(session: Session, variable: str) -> bool:
     """A command that stores a value may have declared it, which a script for an earlier release does not expect."""
-    from factorywager.project.inventory import take_inventory
-
     inventory = session.run(take_inventory(current.resolver(session), [variable], everywhere=False))
     return any(place.ref is not None for place in inventory.places)
 
 
 def _read_own_declarations(file: ManifestFile) -> Any:
     """The declarations of this one manifest, including those that another one removes."""
-    import tomllib
-
     inner: Any = tomllib.loads(file.text.replace("\r\n", "\n"))
     for name in (*file.parent_tables, "secrets"):
         inner = inner.get(name, {})

@@ -24,6 +24,10 @@ from factorywager.cli.session import Session
 from factorywager.errors import FactoryWagerError
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
+lazy from factorywager.project.delivery import list_deliverable
+lazy from factorywager.project.hints import HintBuilder
+lazy from factorywager.project.ownership.claims import describe_owner, share_service
+lazy from factorywager.project.trust import Trust, describe_scope
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -40,8 +44,6 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[TrustResult]:
-    from factorywager.project.trust import Trust
-
     trust, project = Trust(), current.project(session)
     had_shell = trust.is_shell_allowed(project)
     shell = options.shell or had_shell
@@ -65,8 +67,6 @@ def run(session: Session, options: Options) -> Result[TrustResult]:
 
 def _share_services(session: Session, project: Project, folders: Sequence[str]) -> list[str]:
     """Share the services of other repositories with this project and its apps, and return a note for each."""
-    from factorywager.project.ownership.claims import describe_owner, share_service
-
     projects = [project]
     for folder in folders:
         with suppress(FactoryWagerError):  # a command that needs a broken manifest reports it
@@ -95,16 +95,12 @@ def _open_apps(session: Session, folders: Sequence[str]) -> list[Project]:
 
 
 def _describe_unlisted(session: Session, app: Project) -> str:
-    from factorywager.project.hints import HintBuilder
-
     allow = HintBuilder(session.settings).format_command("allow", project=app)
     return f"`members` does not list {format_path(app.directory)}. To trust its manifest too, run `{allow}`."
 
 
 def _describe_loading(project: Project, *, shell: bool) -> str:
     """What a shell loads from now on."""
-    from factorywager.project.delivery import list_deliverable
-
     if shell:
         files = [name for name in list_deliverable(project.manifest, "run") if project.manifest.declarations[name].file]
         exception = f" except {', '.join(files)} (passed as files)" if files else ""
@@ -124,8 +120,6 @@ def build_trust_result(
     Args:
         notes: further notes for the user.
     """
-    from factorywager.project.trust import describe_scope
-
     project = current.project(session)
     place = describe_scope(project) if allowed else project.root  # `deny` covers all apps and profiles
     if options.dry_run:

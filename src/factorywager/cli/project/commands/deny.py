@@ -11,6 +11,8 @@ from factorywager.cli.options import DryRunOptions, ProjectOptions
 from factorywager.cli.project import current
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
+lazy from factorywager.project.ownership.claims import unshare_services
+lazy from factorywager.project.trust import Trust
 
 from . import allow
 
@@ -23,9 +25,6 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[TrustResult]:
-    from factorywager.project.ownership.claims import unshare_services
-    from factorywager.project.trust import Trust
-
     project = current.project(session)
     unshared = unshare_services(project.root, dry_run=options.dry_run)
     was_allowed = Trust().has_record(project) if options.dry_run else Trust().deny(project)

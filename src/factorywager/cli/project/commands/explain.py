@@ -6,6 +6,7 @@ declaration, and which commands receive the variable. The value is never printed
 """
 
 from typing import TYPE_CHECKING, Any, NamedTuple
+lazy from itertools import islice
 
 from factorywager.cli.options import ReadingOptions, argument, flag
 from factorywager.cli.project import current
@@ -20,6 +21,10 @@ from factorywager.project.inventory import take_inventory
 from factorywager.project.manifest.compiled import DELIVERIES
 from factorywager.project.outcome import ValueOutcome, wipe_outcomes
 from factorywager.project.requirement import describe_place
+lazy from factorywager.cli.audit_log import read_latest_events
+lazy from factorywager.errors import FactoryWagerError
+lazy from factorywager.model.operation import Verb
+lazy from factorywager.project.dotenv.checks.hiding import find_hidden_values
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -105,8 +110,6 @@ def _look_up_variable(session: Session, manifest: Manifest, name: str, *, is_off
     others = _list_other_locations(session, outcome)
 
     if manifest.dotenvs:
-        from factorywager.project.dotenv.checks.hiding import find_hidden_values
-
         for line in session.run(find_hidden_values(resolver, [name])):
             session.output.warning(line.warning)
 
@@ -214,12 +217,6 @@ def _describe_file(layout: DotenvLayout, name: str, path: str) -> str:
 
 def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | None:
     """The latest record of a read of the entry; ``None`` without one, or without an audit log."""
-    from itertools import islice
-
-    from factorywager.cli.audit_log import read_latest_events
-    from factorywager.errors import FactoryWagerError
-    from factorywager.model.operation import Verb
-
     destination = current.resolver(session).find_writable_store(declaration)
     refs = set() if destination is None else {(ref.service, ref.name) for ref in destination.list_refs(declaration)}
     reading = {verb.name for verb in Verb.ALL if verb.reads}

@@ -11,6 +11,9 @@ from factorywager.cli.options import ProjectOptions, flag
 from factorywager.cli.project import current
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
+lazy from factorywager.cli.schemas import build_documents_schema
+lazy from factorywager.project.manifest.schema import build_manifest_schema
+lazy from factorywager.project.manifest.values import build_values_schema
 
 if TYPE_CHECKING:
     from .documents import SchemaDocument
@@ -25,14 +28,8 @@ class Options(ProjectOptions):
 
 def run(session: Session, options: Options) -> Result[SchemaDocument]:
     if options.values:
-        from factorywager.project.manifest.values import build_values_schema
-
         manifest = current.project(session).manifest
         return Result(lambda: build_values_schema(manifest), json=True)
     if options.documents:
-        from factorywager.cli.schemas import build_documents_schema
-
         return Result(build_documents_schema, json=True)
-    from factorywager.project.manifest.schema import build_manifest_schema
-
     return Result(build_manifest_schema, json=True)

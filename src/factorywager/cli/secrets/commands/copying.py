@@ -13,6 +13,7 @@ from factorywager.model.plurals import format_count
 from factorywager.stores.host_environment import detect_host_environments
 from factorywager.system.detached import start_detached
 from factorywager.system.processes import IMPORT_PATH, Command, find_program, python_argv
+lazy from factorywager.system.files.descriptor import open_terminal
 
 if TYPE_CHECKING:
     from factorywager.cli.options import ClipboardOptions
@@ -66,8 +67,6 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
     kind = choose_clipboard(os.environ)
     terminal = None
     if kind == "terminal":
-        from factorywager.system.files.descriptor import open_terminal
-
         terminal = open_terminal("/dev/tty")
     command = Command(python_argv("-S", "-c", _HELPER_SCRIPT, kind, str(seconds), IMPORT_PATH), os.environ)
     try:
@@ -151,8 +150,6 @@ def _is_installed(name: str, environment: Mapping[str, str]) -> bool:
 def _has_terminal(environment: Mapping[str, str]) -> bool:
     if environment.get("TERM", "") in _TERMS_WITHOUT_CLIPBOARD:
         return False
-    from factorywager.system.files.descriptor import open_terminal
-
     try:
         os.close(open_terminal("/dev/tty"))
     except OSError:

@@ -39,6 +39,8 @@ from factorywager.model import Ref, Secret
 from factorywager.model.ref import describe_store, escape_text
 from factorywager.model.storable import require_storable
 from factorywager.stores.store import Options as StoreOptions
+lazy from factorywager.cli.changes.team_changes import choose_session
+lazy from factorywager.cli.secrets.team_offer import open_team_offer
 
 from .declaring import PendingDeclaration
 from .storing import finish_storing
@@ -66,16 +68,12 @@ def run(session: Session, options: Options) -> Result[Edited]:
     own_session = session
     has_team = team_manifest(session) is not None
     if has_team and session.in_project:
-        from factorywager.cli.changes.team_changes import choose_session
-
         session = choose_session(session, options.name)
     ref = (resolve_for_changing if is_fixed_name(session, options.name) else resolve_for_storing)(session, options.name)
     confirm_root_value(session, options.name, ref)
     session.allow_protected([ref])
     offer = None
     if has_team:
-        from factorywager.cli.secrets.team_offer import open_team_offer
-
         offer = open_team_offer(own_session, ref, "text", in_team=session is not own_session)
 
     def confirm(reason: PlatformError) -> None:

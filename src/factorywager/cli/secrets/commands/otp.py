@@ -18,6 +18,7 @@ from factorywager.model import Secret
 from factorywager.model.plurals import format_count
 
 from .get import find_value
+lazy from .copying import copy_secret_to_clipboard
 
 if TYPE_CHECKING:
     from .documents import ClipboardResult, OneTimeCode
@@ -43,8 +44,6 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | ClipboardRes
     now = time.time()
     code, seconds_left = codes.code_at(now), codes.period - int(now) % codes.period
     if options.uses_clipboard:
-        from .copying import copy_secret_to_clipboard
-
         return copy_secret_to_clipboard(session, ref, Secret(code), options, "The one-time code for ")
     return Result(
         lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": seconds_left},

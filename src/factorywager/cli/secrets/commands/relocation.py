@@ -44,6 +44,9 @@ from factorywager.operations.limits import PlannedEntry, require_within_limits
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.team.file import TeamFileIndex
 from factorywager.stores.team.profiles import find_profile
+lazy from factorywager.cli.changes.team_changes import find_outdated_copies
+lazy from factorywager.cli.secrets.protecting import plan_protection, protect_entry
+lazy from factorywager.cli.secrets.purging import count_undoable_runs
 
 from .declaring import PendingDeclaration
 from .renaming import (
@@ -310,8 +313,6 @@ def _plan_transfer(
     session.run(require_within_limits(new.operations, [planned], _advise_target))
     kept, lost = session.run(fit_to_store(source_entry, new.operations))
     if is_move:
-        from factorywager.cli.secrets.purging import count_undoable_runs
-
         session.run(count_undoable_runs(session.operations, old.ref))  # raises if one of them is not finished
     if old.operations.name != "team":
         _warn_if_outdated(session, old.ref)
@@ -323,8 +324,6 @@ def _plan_transfer(
 def _warn_if_outdated(session: Session, ref: Ref) -> None:
     """Under its new name, nothing would show that the value is not the one that `run` has used."""
     if team_manifest(session) is not None:
-        from factorywager.cli.changes.team_changes import find_outdated_copies
-
         if ref in find_outdated_copies(session, [ref]):
             session.output.warning(
                 f"your copy of {label_secret(session, ref)} is outdated; for the team's value, add `--store team`"
@@ -463,8 +462,6 @@ def _require_protection(session: Session, old: EntryLocation, new: EntryLocation
 
 def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
     """Return the plan to protect a target that exists: its versions may equal the protected value."""
-    from factorywager.cli.secrets.protecting import plan_protection
-
     if not session.run(new.operations.exists(new.ref)):
         return None
     plan = session.run(plan_protection(new.operations, new.ref))
@@ -474,8 +471,6 @@ def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
 def _prepare_target(
     session: Session, old: EntryLocation, new: EntryLocation, protection_plan: ProtectionPlan | None
 ) -> None:
-    from factorywager.cli.secrets.protecting import protect_entry
-
     session.run(copy_protection_key(old, new))
     if protection_plan is not None:
         session.run(protect_entry(new.operations, protection_plan))

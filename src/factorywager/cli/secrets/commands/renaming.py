@@ -28,6 +28,7 @@ from factorywager.project.team.overrides import has_choice
 from factorywager.project.team.renamed_values import record_rename
 from factorywager.project.team.sharing import find_personal
 from factorywager.system.git import read_committed_file
+lazy from factorywager.cli.project.inherited_links import list_inheriting_layouts
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -247,8 +248,6 @@ def introduce_variable(
     if (layout := current.resolver(session).dotenv.layout_by_variable.get(old)) is not None:
         rename_links(session, layout, old, new[0], new[1].name, kept)
     if current.project(session).manifest.members and old in current.project(session).manifest.declarations:
-        from factorywager.cli.project.inherited_links import list_inheriting_layouts
-
         for app_layout in list_inheriting_layouts(current.resolver(session), old):
             rename_links(session, app_layout, old, new[0], new[1].name, kept)
     return [] if session.can_prompt_at_terminal else notes[:1]

@@ -19,6 +19,7 @@ from factorywager.cli.terminal.secret_input import read_secret
 from factorywager.errors import ArgumentValueError
 from factorywager.model import Ref, Secret, standard_names
 from factorywager.model.ref import describe_store
+lazy from factorywager.cli.entries.hints import format_command
 
 from .shortcuts import DATABASE_NAMES, choose_service_to_write
 from .storing import confirm_replacing
@@ -69,8 +70,6 @@ def _read_credentials(session: Session, options: Options) -> database.DatabaseCr
 def _warn_if_run_ignores(session: Session) -> None:
     declaration = find_named_declaration(session, "DATABASE_PASSWORD")
     if declaration is not None and declaration.entry not in standard_names.DATABASE_ENTRIES:
-        from factorywager.cli.entries.hints import format_command
-
         command = format_command(session, "set", declaration.variable)
         session.output.warning(
             f"`fw run` does not pass this login to your app; to change its password, run `{command}`"

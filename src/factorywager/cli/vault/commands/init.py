@@ -20,6 +20,7 @@ from factorywager.errors import ArgumentValueError
 from factorywager.stores.vault.wire import Mode
 
 from .status import make_status_result
+lazy from .move_projects import move_projects
 
 if TYPE_CHECKING:
     from .documents import VaultStatus
@@ -41,8 +42,6 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[VaultStatus]:
     if options.move_projects:
-        from .move_projects import move_projects
-
         return move_projects(session, options)
     if options.undo:
         raise ArgumentValueError("--undo needs --move-projects", hint="run `fw store init --move-projects --undo`")

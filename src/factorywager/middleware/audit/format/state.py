@@ -3,14 +3,12 @@
 import struct
 from binascii import crc32
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
+lazy from factorywager.model.stored_format import StoredFormat
 
 from .ratchet import KEY_BYTES, KEYS_BYTES, SEED_BYTES, STRIDE, RatchetStep
-
-if TYPE_CHECKING:
-    from factorywager.model.stored_format import StoredFormat
 
 _LAYOUT: Final = struct.Struct(f"<8s16sQ{SEED_BYTES}s{KEYS_BYTES}s32sIQQQI32s")
 FORMAT: Final = 1  # of the whole log: its state, its records, and what others remember of it
@@ -95,6 +93,4 @@ def _check_number(block: bytes) -> None:
 
 def get_log_format() -> StoredFormat:
     """The format that checks the numbers of logs; imported late, because writing a record does not need it."""
-    from factorywager.model.stored_format import StoredFormat
-
     return StoredFormat("the audit log", FORMAT)

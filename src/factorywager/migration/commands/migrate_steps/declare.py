@@ -12,6 +12,7 @@ from factorywager.migration.selection import list_sources
 from factorywager.model import Ref
 from factorywager.model.paths import identify_path
 from factorywager.project.manifest_file import ManifestChange, find_nearest_manifest
+lazy from factorywager.migration.commands.init import describe_written_manifest, draft_manifest
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -63,8 +64,6 @@ def plan_manifest(
     if project is None:
         if not options.declare:
             return ManifestPlan()
-        from factorywager.migration.commands.init import describe_written_manifest, draft_manifest
-
         entries = _map_entries(chosen, destination.base_service)
         sources = list_sources(chosen)
         draft = draft_manifest(
@@ -139,8 +138,6 @@ def write_initial_manifest(
     """
     if not options.declare or destination.project is not None:
         return ()
-    from factorywager.migration.commands.init import describe_written_manifest, draft_manifest
-
     draft = draft_manifest(session, options, destination.folder, is_piped=_is_piped(sources))
     if draft.declarations:
         ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)

@@ -5,6 +5,11 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from factorywager.project.migrated.file_records import FileTreatment
+lazy from factorywager.addons.integrations.migration_offer import is_tool_file, set_up_helper
+lazy from factorywager.migration.importing.cautions import describe_mentions
+lazy from factorywager.model.home import user_home
+lazy from factorywager.project.survey.readers import RepositorySurvey
+lazy from factorywager.system.repositories import find_worktree_root
 
 if TYPE_CHECKING:
     from factorywager.cli.output import Output
@@ -28,8 +33,6 @@ def find_helper_tool(source: ValueFile) -> str | None:
     tool = None if source.format is None else _TOOLS.get(source.format.name)
     if tool is None:
         return None
-    from factorywager.addons.integrations.migration_offer import is_tool_file
-
     return tool if is_tool_file(tool, source.path) else None
 
 
@@ -49,8 +52,6 @@ def offer_credential_helpers(session: Session, sources: list[ValueFile]) -> list
         if tool is None or not session.prompts.confirm(question):
             remaining.append(source)
             continue
-        from factorywager.addons.integrations.migration_offer import set_up_helper
-
         set_up_helper(session, tool)
     return remaining
 
@@ -73,11 +74,6 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Fil
 
 def _warn_of_direct_readers(output: Output, path: str, filename: str) -> None:
     """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
-    from factorywager.migration.importing.cautions import describe_mentions
-    from factorywager.model.home import user_home
-    from factorywager.project.survey.readers import RepositorySurvey
-    from factorywager.system.repositories import find_worktree_root
-
     folder, name = os.path.split(path)
     top = find_worktree_root(folder) or (folder if name == ".envrc" else None)
     if top not in (None, user_home()) and (mentions := RepositorySurvey(top or folder).find_mentions(path)):

@@ -7,6 +7,7 @@ from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_with_and
 from factorywager.project.dotenv.grouping import VariableWarning
 from factorywager.project.dotenv.values import collect_dependencies, is_certain, list_line_loaders, needs_escapes
+lazy from factorywager.project.dotenv.app_lines import AppLine, find_app_lines
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -53,8 +54,6 @@ def _describe_overridden_lines(layout: DotenvLayout, names: Iterable[str]) -> It
     """
     if not any(file.is_local and file not in layout.imported for file in layout.files):
         return
-    from factorywager.project.dotenv.app_lines import AppLine, find_app_lines
-
     app_lines = find_app_lines(layout)
     for name in sorted(collect_dependencies(layout, names) & app_lines.keys()):
         file, winner = layout.find_primary_file(name), app_lines[name]

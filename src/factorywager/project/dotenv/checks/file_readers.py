@@ -21,6 +21,7 @@ from factorywager.project.dotenv.overriding import can_yield, find_taken_file, p
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE, PYTHON
 from factorywager.project.survey.files import TEST_WORD, is_makefile
 from factorywager.project.survey.script_loads import ScriptLoad, find_loads, find_text_reader, names_file
+lazy from factorywager.project.survey.mode_files import is_mentioned
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -135,8 +136,6 @@ class FileReaders:
     @cached_property
     def _naming_profile(self) -> set[str]:
         """The scripts that may load a selected profile's file."""
-        from factorywager.project.survey.mode_files import is_mentioned
-
         return {
             path
             for path, text in self._scripts.items()

@@ -9,6 +9,10 @@ from factorywager.project.dotenv.forms import choose_form
 from factorywager.project.dotenv.grouping import VariableWarning, state_fact
 from factorywager.project.dotenv.values import is_sample
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+lazy from factorywager.model.op_references import describe_unresolved, runs_op
+lazy from factorywager.project.dotenv.missing_files import report_missing_files
+lazy from factorywager.project.survey.scripts.command_variables import list_command_variables
+lazy from factorywager.project.survey.scripts.modes import list_scripts
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -18,13 +22,9 @@ if TYPE_CHECKING:
 
 def describe_used_by_command(argv: Sequence[str], withheld: Collection[str]) -> list[VariableWarning]:
     """Name those of the variables that are left to the loader, although the command line itself uses them."""
-    from factorywager.project.survey.scripts.modes import list_scripts
-
     text = "\n".join([" ".join(argv), *list_scripts(argv, get_current_directory(), with_hooks=True)])
     if not any(name in text for name in withheld):
         return []
-    from factorywager.project.survey.scripts.command_variables import list_command_variables
-
     fact = "not set for this command line, but left to a dotenv loader; add `--only NAME` for each variable it needs"
     return [state_fact(name, fact) for name in list_command_variables(text) if name in withheld]
 
@@ -33,15 +33,11 @@ def warn_if_files_missing(layout: DotenvLayout, request: DeliveryRequest, enviro
     """Say how to get the settings in a clone or work tree that lacks the imported files, or a profile's."""
     has_profile = any(profile != DEFAULT_PROFILE for profile in layout.profiles)
     if has_profile or layout.find_missing_file():
-        from factorywager.project.dotenv.missing_files import report_missing_files
-
         report_missing_files(layout, environment, request.warn, request.advise)
 
 
 def describe_op_references(file: DotenvFile, names: Sequence[str], argv: Sequence[str]) -> Iterator[str]:
     """Yield a warning for the lines that still have 1Password references, unless the command resolves them."""
-    from factorywager.model.op_references import describe_unresolved, runs_op
-
     if not runs_op(argv):
         path = format_path(file.path)
         yield f"{describe_unresolved(list(names), path)}; run `fw import {path}`, or use `op run`"

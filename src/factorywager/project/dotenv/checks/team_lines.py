@@ -20,6 +20,7 @@ from factorywager.project.location import is_within
 from factorywager.project.outcome import reveal_and_wipe
 from factorywager.project.team.entries import list_team_refs
 from factorywager.project.team.file import TeamFileIndex, select_retired
+lazy from factorywager.project.hints import format_project_command
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -148,8 +149,6 @@ def describe_typed_line(typed: AppLine) -> VariableWarning:
 
 
 def _describe_retired(resolver: Resolver, names: Sequence[str]) -> str:
-    from factorywager.project.hints import format_project_command
-
     # Without its profile, the command would give a server the example's settings.
     setup = format_project_command(resolver, "setup") if resolver.manifest.has_selected_profile else "fw setup"
     return f"your dotenv files still use {join_first(names)}, which the team has renamed or deleted; run `{setup}`"

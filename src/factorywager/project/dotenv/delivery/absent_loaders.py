@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.project.location import is_within
 from factorywager.project.survey.removed_loaders import is_called_in_code, is_sign_nearby
+lazy from factorywager.project.dotenv.compose import list_plain_steps
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
@@ -50,8 +51,6 @@ def _has_run(layout: DotenvLayout, loader: DotenvLoader) -> bool:
 
 def _is_left_out(layout: DotenvLayout, loader: DotenvLoader, request: DeliveryRequest) -> bool:
     """Whether a command starts its programs without a wrapper that other commands of the project have."""
-    from factorywager.project.dotenv.compose import list_plain_steps
-
     steps = list_plain_steps(request.argv)
     # A program in another folder, such as a workspace's root, may start the app through its scripts.
     if not steps or not all(is_within(step.folder, layout.table.directory) for step in steps):

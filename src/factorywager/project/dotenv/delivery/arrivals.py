@@ -18,8 +18,14 @@ from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.loaders import NODE, TURBO, is_expanded_again
 from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import DotenvTable
+lazy from factorywager.project.dotenv.turbo_filter import drops, may_drop
+lazy from factorywager.project.hints import format_project_command
+lazy from factorywager.project.survey.scripts.tested_apps import list_app_files
+lazy from factorywager.project.survey.scripts.workspaces import has_package, list_packages
+lazy from factorywager.project.survey.turbo_config import read_config
 
 from .routing import misses_plain_variables
+lazy from .turborepo import find_strict_config
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.request import DeliveryRequest
@@ -107,8 +113,6 @@ class Arrivals:
 
     def _add_replaced(self, app: AppNeeds) -> None:
         """Note the app's own values over which the root's plain variable wins, even if the app has a reference."""
-        from factorywager.project.survey.scripts.workspaces import has_package
-
         directory = app.layout.table.directory
         for name in app.overridden:
             is_replaced = name in self._plain and not self._drops(app.layout, name, directory)
@@ -125,8 +129,6 @@ class Arrivals:
         unlinked = {name: value for name, value in values.items() if _lacks_reference(layout, name)}
         if not (self._request.is_for_run and unlinked and TURBO in layout.table.loaders):
             return
-        from factorywager.project.survey.scripts.workspaces import list_packages
-
         droppable = {name: value for name, value in unlinked.items() if self._may_drop(name)}
         if not droppable:
             return
@@ -160,27 +162,19 @@ class Arrivals:
             self.undelivered.append(Undelivered(folder, name, "import"))
 
     def _may_drop(self, name: str) -> bool:
-        from factorywager.project.dotenv.turbo_filter import may_drop
-
         return self._turbo is not None and may_drop(self._turbo, name)
 
     def _drops(self, layout: DotenvLayout, name: str, folder: str) -> bool:
-        from factorywager.project.dotenv.turbo_filter import drops
-
         is_strict = TURBO in layout.table.loaders
         return is_strict and self._turbo is not None and drops(self._turbo, name, folder)
 
     @cached_property
     def _turbo(self) -> TurboConfig | None:
-        from .turborepo import find_strict_config
-
         return find_strict_config(self._request, self._root.project)
 
 
 def describe_unlinked(root: Resolver, undelivered: Sequence[Undelivered]) -> Iterator[VariableWarning]:
     """Yield a warning for each variable that `fw setup` would deliver."""
-    from factorywager.project.hints import format_project_command
-
     folders: dict[str, list[str]] = {}
     for directory, name, remedy in undelivered:
         if remedy == "setup":
@@ -208,8 +202,6 @@ def is_preloaded(root: Resolver, layout: DotenvLayout) -> bool:
         return False
     if layout.table.directory != root.project.directory:
         return is_within(layout.table.directory, root.project.directory)
-    from factorywager.project.survey.turbo_config import read_config
-
     # A task such as `//#lint` runs at the root, which is no app's folder.
     config = read_config(layout.table.directory)
     return config is not None and not any(task.startswith("//#") for task in config.list_tasks())
@@ -224,8 +216,6 @@ def runs_in_node(layout: DotenvLayout) -> bool:
 
 def find_node_package(folder: str) -> DotenvLayout | None:
     """Return the empty layout of a folder without a manifest, if that has a package and no other language's app."""
-    from factorywager.project.survey.scripts.tested_apps import list_app_files
-
     return DotenvLayout(DotenvTable(folder), folder) if list_app_files(folder) == {"package.json"} else None
 
 

@@ -12,6 +12,7 @@ from factorywager.project.outcome import ValueOutcome, ValueStatus
 from .absent_loaders import drop_absent_loaders
 from .delivery import DotenvDelivery
 from .routing import VariableRouter
+lazy from .hook_delivery import StartHookDelivery, adapt_request
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -50,8 +51,6 @@ def deliver(
         FactoryWagerError: a value is missing, or one behind a reference cannot be read.
     """
     if omissions is not None:
-        from .hook_delivery import StartHookDelivery, adapt_request
-
         request = adapt_request(resolver, request)
     router = router or open_router(resolver, request)
     for layout in resolver.dotenv.layouts:

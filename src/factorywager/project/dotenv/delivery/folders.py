@@ -6,10 +6,26 @@ from typing import TYPE_CHECKING
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.lines import GUARD
 from factorywager.project.dotenv.values import list_used_variables, name_script_reader
+lazy from factorywager.project.dotenv.checks.hiding import report_hidden_values
+lazy from factorywager.project.dotenv.checks.routing_messages import describe_op_references, warn_if_files_missing
+lazy from factorywager.project.dotenv.checks.team_lines import report_team_lines
+lazy from factorywager.project.dotenv.compose import is_needed_by_container, may_start_scripts
+lazy from factorywager.project.dotenv.editing.guards import lift_guards
+lazy from factorywager.project.dotenv.editing.relinking import relink_comments
+lazy from factorywager.project.dotenv.editing.yielding import restore_for_reader
+lazy from factorywager.project.dotenv.overriding import explain_misreading
+lazy from factorywager.project.location import get_current_directory
+lazy from factorywager.project.profile_inheritance import is_deploying
+lazy from factorywager.project.survey.scripts.framework_commands import starts_only_build
 
 from .line_reader import LineReader
 from .references import ReferenceVariables
 from .routing import VariableRouter, is_for_deployment, misses_plain_variables
+lazy from .arrivals import is_preloaded
+lazy from .cut_values import report_cut_value
+lazy from .other_profiles import OtherProfileFile
+lazy from .stale import StaleVariables
+lazy from .undeclared import read_undeclared
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -47,15 +63,11 @@ class FolderDelivery:
         for layout in resolver.dotenv.layouts:
             names = [name for name in layout.table.variables if name in delivered]
             if contested := [name for name in names if self.router.needs_reference(layout, name, values[name])]:
-                from factorywager.project.dotenv.editing.relinking import relink_comments
-
                 yield from relink_comments(layout, contested, self._request.warn)
 
     def report_team_lines(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
         """Warn of the lines that the team's changes do not reach. A quick check spares most runs the full one."""
         if resolver.manifest.reads_team and _may_lag_team(resolver, layout):
-            from factorywager.project.dotenv.checks.team_lines import report_team_lines
-
             names = yield from report_team_lines(resolver, layout, self._request)
             self.router.reported.update(names)
 
@@ -95,14 +107,10 @@ class FolderDelivery:
 
         # A guard is a suffix of a reference that stops Docker Compose unless `fw` has set one more variable.
         if any(GUARD in file.text for file in layout.imported):
-            from factorywager.project.dotenv.editing.guards import lift_guards
-
             self.variables |= lift_guards(layout, self._request, self.variables)
         self._replace_stale(layout, known_values, plain)
         for name, value in plain.items():
             if "$" in value and not self._request.has_caller_value(layout, name):
-                from .cut_values import report_cut_value
-
                 report_cut_value(resolver, layout, self._request, self.router, name, value)
 
     def _replace_stale(self, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]) -> None:
@@ -111,8 +119,6 @@ class FolderDelivery:
         is_member = layout not in self._resolver.dotenv.layouts
         if is_member or not (request.callers_first and name_script_reader(layout, request.environment)):
             return
-        from .stale import StaleVariables
-
         stale = StaleVariables(request, self.router, layout, values, self._resolver.dotenv.settings)
         stale.replace(plain)
         stale.warn_of_incomplete()
@@ -124,8 +130,6 @@ class FolderDelivery:
         lines = resolver.dotenv.list_undeclared(layout)
         if not lines:
             return {}
-        from .undeclared import read_undeclared
-
         values = yield from read_undeclared(resolver, layout, lines, self._request, self.router.reported)
         self.reader.secrets.extend(values.items())
         is_member = resolver is not self._resolver
@@ -145,10 +149,6 @@ class FolderDelivery:
         unlinked_names = _list_unlinked_names(layout)
         disabled_names = [name for file in layout.selected for name in file.disabled if _has_base_secret(layout, name)]
         if unlinked_names or disabled_names:
-            from factorywager.project.dotenv.checks.hiding import report_hidden_values
-
-            from .arrivals import is_preloaded
-
             kinds: list[HidingKind] = ["sample"]
             if not (self._request.is_for_run and is_preloaded(self._resolver, layout)):
                 kinds.append("unlinked")
@@ -186,8 +186,6 @@ class FolderDelivery:
         """Whether a deployment goes without a file such as ``.env.development``, which nothing shows it to load."""
         if not resolver.manifest.has_selected_profile:
             return False
-        from factorywager.project.profile_inheritance import is_deploying
-
         return is_deploying(resolver) and not self.router.is_loaded(layout, file)
 
     def _read_own_references(
@@ -223,8 +221,6 @@ class FolderDelivery:
         plain: dict[str, str],
     ) -> Flow[dict[str, str]]:
         """Return the values for the references of a file such as ``.env.production``, whose profile is not selected."""
-        from .other_profiles import OtherProfileFile
-
         # A member's plain variable may yet be dropped, because another app has a different value.
         certain_plain = plain if resolver is self._resolver else {}
         other = OtherProfileFile(self._request, self.router, layout, file, certain_plain, known_values)
@@ -266,9 +262,6 @@ class FolderDelivery:
         """Whether the command is only a build that loads this file. Beside Django, Vite has comments there."""
         if resolver.manifest.has_selected_profile or not self.router.is_used_by_build(file):
             return False
-        from factorywager.project.location import get_current_directory
-        from factorywager.project.survey.scripts.framework_commands import starts_only_build
-
         return starts_only_build(self._request.argv, get_current_directory())
 
     def _is_chosen_by_outer_run(self, line: DotenvLine) -> bool:
@@ -291,15 +284,11 @@ class FolderDelivery:
     def warn_if_files_missing(self, layout: DotenvLayout) -> None:
         """See `routing_messages.warn_if_files_missing`. A quick check spares most runs the full one."""
         if len(layout.imported) < len(layout.table.files):
-            from factorywager.project.dotenv.checks.routing_messages import warn_if_files_missing
-
             warn_if_files_missing(layout, self._request, self.router.environment)
 
     def _warn_of_op_references(self, layout: DotenvLayout, plain: Collection[str]) -> None:
         for file in layout.imported:
             if names := self.router.list_op_references(layout, file, plain):
-                from factorywager.project.dotenv.checks.routing_messages import describe_op_references
-
                 for warning in describe_op_references(file, names, self._request.argv):
                     self._request.warn(warning)
 
@@ -308,14 +297,9 @@ class FolderDelivery:
         files = [file for file in layout.base_files if file.yielding]
         if not files or not self._request.may_edit:
             return
-        from factorywager.project.dotenv.compose import may_start_scripts
-        from factorywager.project.dotenv.overriding import explain_misreading
-
         may_start = may_start_scripts(self._request.argv)
         for file in files:
             if reader := explain_misreading(layout, file, self.router.command_text, may_start_scripts=may_start):
-                from factorywager.project.dotenv.editing.yielding import restore_for_reader
-
                 yield from restore_for_reader(layout, file, reader, self._request.warn_and_continue)
 
 
@@ -327,8 +311,6 @@ def is_reference_enough(layout: DotenvLayout, line: DotenvLine | None) -> bool:
     if line is None or line.form != "reference":
         return False
     if layout.nearby.read_yaml_files():
-        from factorywager.project.dotenv.compose import is_needed_by_container
-
         if is_needed_by_container(layout, line.name):
             return False
     return all(loader.expands or loader.preloadable for loader in layout.loaders)

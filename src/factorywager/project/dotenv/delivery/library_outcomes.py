@@ -9,22 +9,22 @@ from factorywager.project.dotenv.syntax.file_names import is_example
 from factorywager.project.manifest.compiled import Declaration
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from factorywager.system.files.reading import encode_variable
+lazy from factorywager.formats.classification import find_suspicion
+lazy from factorywager.model.paths import format_path
+
+lazy from .library_lines import LibraryLines
+lazy from .loading import make_request
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.resolver import Resolver
 
-    from .library_lines import LibraryLines
-
 
 def open_library_lines(resolver: Resolver) -> LibraryLines | None:
     """Return the further lines for a call that returns values, or ``None`` if there are none."""
     if not any(map(_may_have_further_files, resolver.dotenv.layouts)):  # most projects; it saves the imports
         return None
-    from .library_lines import LibraryLines
-    from .loading import make_request
-
     request = make_request(resolver, resolver.environment, override=False)
     lines = LibraryLines(resolver, request._replace(level="get"))
     return lines if lines.names else None
@@ -117,9 +117,6 @@ def _reveal_parts(outcomes: dict[str, ValueOutcome], parts: set[str]) -> dict[st
 
 
 def _make_outcome(resolver: Resolver, lines: LibraryLines, name: str, text: str | None) -> ValueOutcome:
-    from factorywager.formats.classification import find_suspicion
-    from factorywager.model.paths import format_path
-
     declared = resolver.manifest.declarations
     declaration = declared.get(name)
     if declaration is None:

@@ -11,6 +11,8 @@ from factorywager.project.dotenv.inherited import find_app_layout
 from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE
 from factorywager.project.manifest.compiled import DotenvTable
+lazy from factorywager.project.dotenv.app_environments import encode_apps
+lazy from factorywager.project.profile_inheritance import is_deploying
 
 from .absent_loaders import drop_absent_loaders
 from .borrowed_files import open_owners
@@ -19,6 +21,7 @@ from .member_variables import MemberVariables
 from .routing import describe_withheld
 from .setting_values import choose_settings
 from .unimported_apps import find_unimported_owners
+lazy from .profile_delivery import MemberProfile
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -28,7 +31,6 @@ if TYPE_CHECKING:
 
     from .arrivals import Arrivals, Undelivered
     from .line_reader import OnMissing
-    from .profile_delivery import MemberProfile
 
 
 class MemberDelivery:
@@ -127,8 +129,6 @@ class MemberDelivery:
         self.undelivered = arrivals.undelivered
         if not arrivals.preloaded:
             return
-        from factorywager.project.dotenv.app_environments import encode_apps
-
         shared = {name: plain[name] for values in arrivals.preloaded.values() for name in values if name in plain}
         variables = encode_apps(self._resolver.project.directory, shared, arrivals.preloaded)
         self._folders.variables.update(variables)
@@ -142,8 +142,6 @@ class MemberDelivery:
         is_shell = self._request.is_hook and not (is_needed and self._request.is_dry_run)
         if is_shell or not member.manifest.has_selected_profile:
             return "warn"
-        from factorywager.project.profile_inheritance import is_deploying
-
         if not is_deploying(member):
             return "warn"
         may_start = is_needed or self._folders.router.may_start_app(member.project.directory, member.project.root)
@@ -231,8 +229,6 @@ class MemberDelivery:
         request = self._request
         if not member.manifest.has_selected_profile or not request.with_settings:
             return
-        from .profile_delivery import MemberProfile
-
         self.own_names.update(layout.table.variables)
         if not self._folders.router.may_start_app(layout.table.directory, self._resolver.project.directory):
             return

@@ -12,10 +12,14 @@ from factorywager.project.dotenv.overriding import select_differing
 from factorywager.project.dotenv.settings import is_restricted
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE, TURBO
 from factorywager.project.dotenv.values import collect_dependencies, has_plaintext_secret
+lazy from factorywager.project.dotenv.compose import list_host_ports, starts_only_app
+lazy from factorywager.project.dotenv.turbo_filter import drops, may_drop
+lazy from factorywager.project.survey.scripts.workspaces import list_started_packages
 
 from .profile_overrides import ProfileOverrides, ServedNames
 from .routing import has_turborepo
 from .undelivered import Obstacle, UndeliveredReport
+lazy from .turborepo import find_strict_config
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -126,8 +130,6 @@ class ProfileDelivery:
         has_env_file = any(loader.is_env_file for loader in layout.loaders)
         if not self._request.is_for_run or not (has_env_file or layout.nearby.read_yaml_files()):
             return False
-        from factorywager.project.dotenv.compose import starts_only_app
-
         return (has_env_file or not starts_only_app(self._request.argv)) and not self._router.is_tooling
 
     @cached_property
@@ -137,16 +139,12 @@ class ProfileDelivery:
             return None
         if not any(map(has_turborepo, self._resolver.dotenv.layouts)):
             return None
-        from .turborepo import find_strict_config
-
         return find_strict_config(self._request, self._resolver.project)
 
     def _list_dropped(self, names: Collection[str]) -> list[str]:
         """Return those of the variables that the command's Turborepo may keep from a task."""
         if self._turbo is None:
             return []
-        from factorywager.project.dotenv.turbo_filter import may_drop
-
         return [name for name in names if may_drop(self._turbo, name)]
 
     def _pass_turborepo(
@@ -155,8 +153,6 @@ class ProfileDelivery:
         """Have the preload give a Node task the settings back, and return those that another runtime lacks."""
         if self._turbo is None:
             return None
-        from factorywager.project.dotenv.turbo_filter import drops
-
         dropped = self._list_dropped(settings)
         # No task reads a file without that loader, so none had the secrets in its lines.
         passed = [name for name in dropped if TURBO in layout.table.loaders or not _has_secret(layout, name)]
@@ -175,8 +171,6 @@ class ProfileDelivery:
         return Obstacle(missed, f"Turborepo drops it; add it to `globalEnv` in {format_path(self._turbo.path)}", True)
 
     def _evidently_starts(self, folder: str) -> bool:
-        from factorywager.project.survey.scripts.workspaces import list_started_packages
-
         root = self._resolver.project.directory
         if not self._request.is_for_run or self._request.is_trial:
             return False
@@ -215,8 +209,6 @@ def _list_unmet(layout: DotenvLayout, values: Mapping[str, str]) -> list[str]:
 def _list_host_ports(layout: DotenvLayout, names: Collection[str]) -> list[str]:
     if not any(loader.is_env_file for loader in layout.loaders):
         return []
-    from factorywager.project.dotenv.compose import list_host_ports
-
     return list_host_ports(layout, names)
 
 

@@ -11,6 +11,7 @@ make, foreman                           see `make` and `foreman`
 import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
+lazy import json
 
 from factorywager.model.digests import blake2b
 from factorywager.model.paths import format_path
@@ -19,10 +20,16 @@ from factorywager.project.dotenv.forms import encode_value
 from factorywager.project.dotenv.overriding import select_differing, select_yieldable
 from factorywager.project.dotenv.preload import COMPOSE_SHIMS_VARIABLE, COMPOSE_VARIABLE, PREFERRED_VARIABLE
 from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE, TURBO
+lazy from factorywager.project.dotenv.compose import has_unreadable_file, may_bypass_path
+lazy from factorywager.project.dotenv.compose_override import ContainerValues, UncertainError, add_override
+lazy from factorywager.project.dotenv.compose_shim import write_shims
+lazy from factorywager.project.dotenv.editing.yielding import make_lines_yield, may_make_yield
+
+lazy from .foreman import build_variables, list_contested
+lazy from .make import MakeOverrides
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
-    from factorywager.project.dotenv.compose_override import ContainerValues
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.dotenv.syntax.loaders import DotenvLoader
@@ -96,8 +103,6 @@ class ProfileOverrides:
         may_edit = request.may_edit and not request.is_saved
         if not names or not (may_edit or request.is_dry_run):
             return ()
-        from factorywager.project.dotenv.editing.yielding import make_lines_yield, may_make_yield
-
         if not (yield from may_make_yield(layout, file)):
             return ()
         if request.is_dry_run:
@@ -108,8 +113,6 @@ class ProfileOverrides:
         return ()
 
     def _show_to_node(self, layout: DotenvLayout, file: DotenvFile, values: Mapping[str, str]) -> Collection[str]:
-        import json
-
         suffix = _make_suffix(file.real_path)
         variables = {}
         for name in values:
@@ -140,16 +143,12 @@ class ProfileOverrides:
             return served
 
         if any(loader.is_make for loader in layout.loaders):
-            from .make import MakeOverrides
-
             overrides = MakeOverrides(layout, self._router)
             overrides.add_profile(values)
             self.variables |= overrides.build_variables(self._request.environment, self.variables)
             served["make"] = set(overrides.names)
 
         if any(loader.has_ruby_preload for loader in layout.loaders):
-            from .foreman import build_variables, list_contested
-
             names = list_contested(layout, self._request.argv, values)
             self.variables |= build_variables(
                 layout, names, self._request.environment, {**environment, **self.variables}
@@ -163,8 +162,6 @@ class ProfileOverrides:
         Raises:
             ConflictError: the command is Compose, and cannot be given the file that does it.
         """
-        from factorywager.project.dotenv.compose_override import ContainerValues
-
         suffix = _make_suffix(layout.table.directory)
         carriers = {name: f"TURBO_FW_{name}_{suffix}" for name in values if name.isidentifier()}
         paths = [file.real_path for file in layout.base_files]
@@ -181,8 +178,6 @@ class ProfileOverrides:
         return is_typed or self._is_shim_enough(layout)
 
     def _change_command(self, wanted: Sequence[ContainerValues], environment: Mapping[str, str]) -> bool:
-        from factorywager.project.dotenv.compose_override import UncertainError, add_override
-
         assert self._router.compose_step is not None
         try:
             self.argv = add_override(self._request.argv, self._router.compose_step.words, wanted, environment)
@@ -192,18 +187,12 @@ class ProfileOverrides:
 
     def _is_shim_enough(self, layout: DotenvLayout) -> bool:
         """Whether no script may go around ``PATH``. A dry run also warns in place of the shim itself."""
-        from factorywager.project.dotenv.compose import has_unreadable_file, may_bypass_path
-
         if self._request.is_dry_run and has_unreadable_file(layout):
             return False
         return not any(map(may_bypass_path, [*layout.nearby.scripts.values(), self._router.command_text]))
 
     def _add_shims(self, wanted: Sequence[ContainerValues]) -> bool:
         """Stand in for `docker` below the command. An agent's sandbox lacks the folder."""
-        import json
-
-        from factorywager.project.dotenv.compose_shim import write_shims
-
         request = self._request
         if request.is_for_agent or request.is_dry_run:
             return request.is_dry_run and os.name != "nt"

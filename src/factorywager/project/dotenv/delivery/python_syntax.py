@@ -7,6 +7,7 @@ from typing import Final
 
 from factorywager.model.reference import SCHEME
 from factorywager.project.dotenv.values import has_1password_reference
+lazy from factorywager.formats.python_dotenv import parser, variables
 
 _REFERENCE: Final = r"\$\{(?:TURBO_)?FW_\w+_[0-9A-F]{8}\}"
 
@@ -18,8 +19,6 @@ def read_templates(text: str) -> dict[str, str]:
 
 def list_templates(text: str) -> list[tuple[str, str]]:
     """Return the name and the unexpanded value of each line, in order. Invalid lines are skipped."""
-    from factorywager.formats.python_dotenv import parser
-
     bindings = parser.parse_stream(io.StringIO(text, newline=None))
     return [
         (line.key, line.value) for line in bindings if line.key and line.value is not None and "\0" not in line.value
@@ -32,8 +31,6 @@ def expand_template(template: str, look_up: Callable[[str, str], str | None]) ->
     Args:
         look_up: returns a part's value, the given default if it is unset, and ``None`` for such a secret.
     """
-    from factorywager.formats.python_dotenv import variables
-
     texts = []
     for atom in variables.parse_variables(template):
         if not isinstance(atom, variables.Variable):

@@ -15,6 +15,9 @@ from factorywager.project.dotenv.forms import (
 )
 from factorywager.project.dotenv.grouping import VariableWarning
 from factorywager.project.dotenv.syntax.loaders import LOADERS, TURBO
+lazy from factorywager.project.dotenv.checks.refusals import refuse_reference_text
+lazy from factorywager.project.dotenv.preload import is_loaded_by_node
+lazy from factorywager.project.hints import HintBuilder, format_project_command
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -113,8 +116,6 @@ class ReferenceVariables:
             fact = f"{unsupported_loaders[0].title} cannot expand the reference for"
             result = f"in {format_path(file.path)}, so it gets no value"
             if unsupported_loaders[0].overrides:  # the line wins over the plain variable
-                from factorywager.project.dotenv.checks.refusals import refuse_reference_text
-
                 refuse_reference_text(layout, self._request, file, name)
                 result = f"in {format_path(file.path)}, and passes its text on; delete that line"
             self._request.warn(VariableWarning(name, lambda names: f"{fact} {join_first(names)} {result}"))
@@ -122,8 +123,6 @@ class ReferenceVariables:
 
 def _make_altered_error(resolver: Resolver, file: DotenvFile, name: str) -> ConflictError:
     """Return the error for a reference's value, which may be that of a profile that is not selected."""
-    from factorywager.project.hints import HintBuilder, format_project_command
-
     set_command = format_project_command(resolver, "set", name)
     if file.mode is not None and file.mode not in resolver.manifest.profiles:
         set_command = HintBuilder(resolver.settings.under(profile=file.mode)).format_command("set", name)
@@ -136,8 +135,6 @@ def _make_altered_error(resolver: Resolver, file: DotenvFile, name: str) -> Conf
 
 def may_node_load(layout: DotenvLayout, file: DotenvFile, argv: Sequence[str] = ()) -> bool:
     """Whether a command has ``node --env-file`` for a file, or may start a task of Vite+ that has."""
-    from factorywager.project.dotenv.preload import is_loaded_by_node
-
     if is_loaded_by_node(file.path, argv):
         return True
     if LOADERS["node"] in layout.loaders or LOADERS["vite"] not in layout.loaders:

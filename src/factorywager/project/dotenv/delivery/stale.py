@@ -12,6 +12,7 @@ from factorywager.project.dotenv.grouping import state_fact
 from factorywager.project.dotenv.settings import expand_settings, is_restricted
 from factorywager.project.dotenv.syntax.loaders import is_expanded_again
 from factorywager.project.dotenv.values import collect_dependencies, overrides_stored_value
+lazy from factorywager.project.dotenv.checks.incomplete import describe_incomplete_values
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvLayout
@@ -83,8 +84,6 @@ class StaleVariables:
                 if start in command or request.has_caller_value(self._layout, name):
                     names.append(name)
         if names:
-            from factorywager.project.dotenv.checks.incomplete import describe_incomplete_values
-
             for warning in describe_incomplete_values(self._layout, request, names, self._values):
                 request.warn_and_continue(warning)
 

@@ -4,6 +4,8 @@ import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
+lazy import configparser
+lazy import tomllib
 
 from factorywager.system.files.reading import read_file_text
 
@@ -21,9 +23,6 @@ def pass_through_tox(folders: Iterable[str], names: Iterable[str], environment: 
 
 def _find_sections(folder: str) -> Iterator[str]:
     """The environments with a ``pass_env`` of their own.  An override for any other would replace what it inherits."""
-    import configparser
-    import tomllib
-
     for file in ("tox.ini", "setup.cfg"):
         parser = configparser.ConfigParser(strict=False, interpolation=None)
         with suppress(configparser.Error):  # tox reports a damaged file

@@ -13,6 +13,7 @@ from factorywager.project.dotenv.grouping import state_fact
 from factorywager.project.dotenv.settings import is_restricted
 from factorywager.project.dotenv.values import list_built_lines
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+lazy from factorywager.project.profile_inheritance import excludes_development
 
 from .line_reader import read_first
 
@@ -42,8 +43,6 @@ def read_undeclared(
     manifest = resolver.manifest
     services = manifest.services
     if manifest.has_selected_profile:
-        from factorywager.project.profile_inheritance import excludes_development
-
         if excludes_development(resolver):
             services = [service for service in services if manifest.find_profile(service) != DEFAULT_PROFILE]
 

@@ -7,6 +7,9 @@ from typing import TYPE_CHECKING
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
 from factorywager.project.dotenv.values import is_sample
 from factorywager.project.location import get_current_directory, has_manifest, is_within
+lazy from factorywager.project.survey.app_loaders import is_loaded_by_app
+lazy from factorywager.project.survey.scripts.modes import list_scripts
+lazy from factorywager.project.survey.scripts.tested_apps import find_app
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -39,8 +42,6 @@ def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile,
     directory = root.project.directory
     if not is_within(folder, directory) or has_manifest(folder):
         return False
-    from factorywager.project.survey.scripts.tested_apps import find_app
-
     return find_app(folder, directory) == folder
 
 
@@ -53,9 +54,6 @@ def _is_chosen(layout: DotenvLayout, file: DotenvFile, router: VariableRouter) -
 
 def _can_go_without(name: str, file: DotenvFile, argv: Sequence[str]) -> bool:
     """Whether a loader sets a variable from an app's file, and the command line does not use it before that."""
-    from factorywager.project.survey.app_loaders import is_loaded_by_app
-    from factorywager.project.survey.scripts.modes import list_scripts
-
     if any(name in text for text in (*argv, *list_scripts(argv, get_current_directory(), with_hooks=True))):
         return False
     return is_loaded_by_app(os.path.dirname(file.path), file.path)

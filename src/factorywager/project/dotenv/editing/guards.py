@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.model.paths import format_path
 from factorywager.project.dotenv.syntax.lines import GUARD, GUARD_VARIABLE
 from factorywager.project.dotenv.syntax.loaders import LOADERS
+lazy from factorywager.project.survey.defaults import list_compose_defaults
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
@@ -21,8 +22,6 @@ GUARD_EFFECT: Final = "every Compose command now needs `fw run`, also `ps`, `log
 
 def find_names_to_guard(path: str, loaders: Collection[str]) -> set[str]:
     """The variables of a dotenv file that a Compose file beside it gives a default, if Compose is its only loader."""
-    from factorywager.project.survey.defaults import list_compose_defaults
-
     folder, name = os.path.split(path)
     if name != ".env" or not loaders or _list_other_loaders(loaders):
         return set()

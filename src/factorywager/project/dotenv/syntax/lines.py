@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.reference import SCHEME, format_reference
+lazy from factorywager.formats.dotenv import trim_misquoted
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -124,8 +125,6 @@ def index_lines(text: str) -> dict[str, DotenvLine]:
             is_comment = value[:1] == "#" and text[match.start("value") - 1] != "="
             value = "" if is_comment else value.replace("\t#", " #").partition(" #")[0].rstrip()
         elif match["quoted"] is None:
-            from factorywager.formats.dotenv import trim_misquoted
-
             value = trim_misquoted(value)
         span = (begin, match.start("value") + len(value))
         variable = _parse_reference(name, value)

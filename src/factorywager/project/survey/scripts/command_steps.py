@@ -9,6 +9,7 @@ from typing import Final
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.paths import get_current_directory
 from factorywager.project.survey.files import PACKAGE_MANAGERS
+lazy from factorywager.formats.shell_lexer import split_commands
 
 from .package_scripts import ScriptCall, find_script_call, leaves_package
 
@@ -132,8 +133,6 @@ def _resolve(argv: Sequence[str], folder: str, calls: Sequence[ScriptCall]) -> l
 
 def _follow_folders(line: str, folder: str) -> Iterator[tuple[list[str], str]]:
     """Yield the words of each simple command, and the folder in which it runs."""
-    from factorywager.formats.shell_lexer import split_commands  # most commands have no script
-
     start = folder
     for command in split_commands(line):
         if command.words:

@@ -11,6 +11,12 @@ from typing import TYPE_CHECKING, Final
 
 from factorywager.model.paths import make_relative_path
 from factorywager.project.survey.files import PACKAGE_MANAGERS, TEST_WORDS, read_text, remove_comments
+lazy from factorywager.project.survey.packages import read_package
+lazy from factorywager.project.survey.tasks.outline import read_reachable_text
+lazy from factorywager.project.survey.tasks.task_runners import find_started_tasks
+lazy from factorywager.project.survey.tasks.task_tests import is_test_run
+
+lazy from .package_scripts import find_scripts
 
 if TYPE_CHECKING:
     from factorywager.project.manifest.compiled import DotenvTable
@@ -63,8 +69,6 @@ def list_scripts(argv: Sequence[str], directory: str, *, with_hooks: bool) -> li
     """`package_scripts.find_scripts`, which only a package manager's command needs to import."""
     if set(argv[:1]).isdisjoint(PACKAGE_MANAGERS):
         return []
-    from .package_scripts import find_scripts
-
     return find_scripts(argv, directory, with_hooks=with_hooks)
 
 
@@ -81,14 +85,9 @@ def has_test_word(text: str) -> bool:
 
 
 def _find_task_modes(argv: Sequence[str], directory: str, tables: Sequence[DotenvTable]) -> list[str]:
-    from factorywager.project.survey.tasks.outline import read_reachable_text
-
     text = read_reachable_text(argv, directory)
     if text is not None and not has_test_word(text):
         return []
-    from factorywager.project.survey.tasks.task_runners import find_started_tasks
-    from factorywager.project.survey.tasks.task_tests import is_test_run
-
     return [TEST] if is_test_run(find_started_tasks(argv, directory), tables) else []
 
 
@@ -132,8 +131,6 @@ def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[
 
 def _chooses_file_by_mode(folder: str) -> bool:
     """Laravel does. Lumen has ``artisan`` too, but loads ``.env`` unless its bootstrap names another file."""
-    from factorywager.project.survey.packages import read_package
-
     if "laravel/lumen-framework" in read_package(folder, "composer.json").dependencies:
         return ".env" in remove_comments(read_text(os.path.join(folder, "bootstrap", "app.php")))
     return os.path.isfile(os.path.join(folder, "artisan"))

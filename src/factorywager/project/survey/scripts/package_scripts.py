@@ -6,6 +6,7 @@ from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.survey.files import PACKAGE_MANAGERS
+lazy from factorywager.project.survey.packages import read_scripts
 
 RUNS_IN_PACKAGES: Final = (
     r"(?:yarn |pnpm )?(?:turbo|lerna) |yarn workspaces? "
@@ -104,6 +105,4 @@ def find_scripts(argv: Sequence[str], directory: str, *, with_hooks: bool = True
 
 
 def _read_scripts(directory: str) -> dict[str, str]:
-    from factorywager.project.survey.packages import read_scripts  # most commands are no package manager's
-
     return read_scripts(directory)

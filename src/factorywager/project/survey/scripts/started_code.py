@@ -7,6 +7,7 @@ from typing import Final
 
 from factorywager.model.paths import identify_path
 from factorywager.project.survey.files import read_text, remove_comments
+lazy from factorywager.project.survey.tasks.make_recipes import list_certain_lines, read_makefile
 
 from .package_scripts import find_scripts
 from .programs import find_runtime
@@ -23,8 +24,6 @@ def read_started_code(argv: Sequence[str], directory: str) -> str:
         return ""
     texts = ["\n".join(argv) if "-c" in argv else " ".join(argv), *find_scripts(argv, directory)]
     if os.path.basename(argv[0]) == "make":
-        from factorywager.project.survey.tasks.make_recipes import list_certain_lines, read_makefile
-
         texts += list_certain_lines(argv[1:], read_makefile(directory))
 
     for text in texts:  # the list grows

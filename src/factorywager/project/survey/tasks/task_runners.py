@@ -17,6 +17,7 @@ from .justfile import read_recipes
 from .task import Task
 from .task_tests import is_test_task
 from .taskfile import TASKFILE_NAMES, locate_taskfile, read_main_taskfile
+lazy from .make_recipes import list_recipe_lines
 
 _FILE_NAMES: Final = {"task": TASKFILE_NAMES, "just": ("justfile", "Justfile", ".justfile")}
 # The runner where a command begins, or behind a launcher such as `sh -c` or `go tool`, and then its arguments.
@@ -64,8 +65,6 @@ def _add_scripts(command: str, directory: str) -> list[str]:
     path, *arguments = command.split() or [""]
     program = os.path.basename(path)
     if program == "make":
-        from .make_recipes import list_recipe_lines
-
         return [command, *list_recipe_lines(arguments, directory)]
     return [command, *find_scripts([program, *arguments], directory)]
 

@@ -9,6 +9,7 @@ from factorywager.errors import CorruptError
 from factorywager.model.paths import identify_path
 from factorywager.project.survey.files import get_table, read_text, remove_comments
 from factorywager.system.repositories import list_search_path
+lazy from factorywager.formats.structured.yaml_tree import read_documents
 
 from .task import ALL_TASKS, Task
 
@@ -78,8 +79,6 @@ def _parse_taskfile(path: str, text: str) -> Mapping[str, Any]:
     keys = re.findall(r"(?m)^(\w+):", text)
     if "version" not in keys or {"tasks", "includes"}.isdisjoint(keys):
         return {}
-    from factorywager.formats.structured.yaml_tree import read_documents
-
     try:
         return dict(read_documents(text, path)[0])
     except CorruptError, TypeError, ValueError:  # Task reports it
