@@ -1,8 +1,8 @@
 """The asyncio API: ``from factorywager import secrets``. Methods return awaitables."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Unpack
 lazy import os
 
 from .api.arguments import MISSING, read_ref
@@ -15,14 +15,15 @@ from .flow.verb import Asynchronous
 from .model import Ref
 lazy from .api import project
 lazy from .api.migration import migrate_variables
+lazy from .api.project import ProjectLookupOptions, ResolveOptions
 lazy from .flow.asynchronous import run
+lazy from .model import Change
 
 if TYPE_CHECKING:
     import builtins
-    from collections.abc import Awaitable, Coroutine, Sequence
-    from typing import Any, Unpack
+    from collections.abc import Awaitable, Coroutine
+    from typing import Any
 
-    from .api.project import ProjectLookupOptions, ResolveOptions
     from .api.signatures import (
         EntrySignature,
         GetManySignature,
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
         Text,
         VersionSignature,
     )
-    from .model import Change, Version
+    from .model import Version
     from .model.partial_values import PartialValues
 
 

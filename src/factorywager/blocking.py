@@ -1,8 +1,8 @@
 """The blocking API: ``from factorywager.blocking import secrets``. It never imports asyncio."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Unpack
 lazy import os
 
 from .api.arguments import MISSING, read_ref
@@ -16,13 +16,11 @@ from .flow.verb import Blocking
 from .model import Ref
 lazy from .api import project
 lazy from .api.migration import migrate_variables
+lazy from .api.project import ProjectLookupOptions, ResolveOptions
 
 if TYPE_CHECKING:
     import builtins
-    from collections.abc import Sequence
-    from typing import Unpack
 
-    from .api.project import ProjectLookupOptions, ResolveOptions
     from .api.signatures import (
         EntrySignature,
         GetManySignature,

@@ -99,6 +99,6 @@ class RotationBase(ServiceBoundBase):
         return self._open().status(name)
 
     def _open(self) -> ServiceRotations:
-        from factorywager.addons.rotation.library import ServiceRotations
+        from factorywager.addons.rotation.library import ServiceRotations  # noqa: PLC0415 - freezegun would load it
 
         return ServiceRotations(self._secrets, self._service)

@@ -1,7 +1,7 @@
 """The documented call signatures, for type checkers. `arguments` checks the same rules at run time.
 
-Each is generic in its return type: a value in the blocking API, an awaitable in the asyncio one. This module is never
-imported at run time.
+Each is generic in its return type: a value in the blocking API, an awaitable in the asyncio one. At run time, only
+tools that read annotations import this module.
 """
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping

@@ -91,7 +91,7 @@ class SyncBase(ServiceBoundBase):
         return self._open().undo()
 
     def _open(self) -> ServiceSync:
-        from factorywager.addons.sync.library import ServiceSync
+        from factorywager.addons.sync.library import ServiceSync  # noqa: PLC0415 - freezegun would load it
 
         return ServiceSync(
             self._secrets,

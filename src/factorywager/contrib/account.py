@@ -38,7 +38,7 @@ def exits() -> Iterator[None]:
     try:
         yield
     except FactoryWagerError as error:
-        from factorywager.cli.output import Output
+        from factorywager.cli.output import Output  # noqa: PLC0415 - freezegun would load it
 
         Output(has_options=False).error(error)
         raise SystemExit(error.exit_status) from None
@@ -130,9 +130,9 @@ class Account:
 
     @contextmanager
     def _session(self, command: str) -> Iterator[Session]:
-        from factorywager.cli.command_session import CommandSession
-        from factorywager.cli.options import CommonOptions
-        from factorywager.cli.output import Output
+        from factorywager.cli.command_session import CommandSession  # noqa: PLC0415 - freezegun would load it
+        from factorywager.cli.options import CommonOptions  # noqa: PLC0415 - freezegun would load it
+        from factorywager.cli.output import Output  # noqa: PLC0415 - freezegun would load it
 
         class CustomersSession(CommandSession):
             """Leaves out what is about `factorywager` the program, which the user may not have."""
@@ -172,8 +172,8 @@ def _install_excepthook() -> None:
     before = sys.excepthook
 
     def show(kind: type[BaseException], error: BaseException, traceback: TracebackType | None) -> None:
-        from factorywager.cli.main import is_debugging
-        from factorywager.cli.output import Output
+        from factorywager.cli.main import is_debugging  # noqa: PLC0415 - freezegun would load it
+        from factorywager.cli.output import Output  # noqa: PLC0415 - freezegun would load it
 
         line = error.__dict__.get(_LINE)
         if line is None or is_debugging():
@@ -186,7 +186,7 @@ def _install_excepthook() -> None:
 
 def _read_token(session: Session) -> Secret:
     """A token from a hidden prompt, or from standard input if it is not a terminal."""
-    from factorywager.cli.terminal.secret_input import read_secret
+    from factorywager.cli.terminal.secret_input import read_secret  # noqa: PLC0415 - freezegun would load it
 
     try:
         sys.stdin.fileno()

@@ -52,7 +52,7 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
     Raises (on first use):
         ImproperlyConfigured: the value is not available, or is not a database URL.
     """
-    import dj_database_url  # now: that it is not installed should not show in the first request
+    import dj_database_url  # noqa: PLC0415 - if this extra is missing, say so now, not in the first request
 
     file = sys._getframe(1).f_code.co_filename
 

@@ -190,7 +190,7 @@ def _warn_of_op(variables: dict[bytes, bytes]) -> None:
 
 def _resolve_references(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     """The values of the references among some variables."""
-    from factorywager.running.references import find_references, resolve_references
+    from factorywager.running.references import find_references, resolve_references  # noqa: PLC0415 - freezegun would load it
 
     wanted = find_references(variables, "the .env file")
     if not wanted:

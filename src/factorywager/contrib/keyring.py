@@ -88,7 +88,7 @@ class Keyring(KeyringBackend):
             raise PasswordDeleteError("password not found")
 
     def _passwords(self) -> Passwords:
-        from factorywager.addons.integrations.passwords import Passwords
+        from factorywager.addons.integrations.passwords import Passwords  # noqa: PLC0415 - freezegun would load it
 
         if self._opened is None or self._opened[0] != self.store:
             try:

@@ -14,6 +14,7 @@ lazy from json import dumps
 
 lazy from factorywager.addons.integrations.helpers.failures import record_failure
 lazy from factorywager.addons.integrations.passwords import Passwords
+lazy from factorywager.cli import main
 lazy from factorywager.cli.options import BaseOptions, argument, option, optional
 lazy from factorywager.cli.output import write
 lazy from factorywager.cli.reader import HelpRequested, parse_options
@@ -48,9 +49,7 @@ A replacement for python-keyring's `keyring` command that uses the FactoryWager 
 
 def program() -> NoReturn:
     """The console script."""
-    from factorywager.cli.main import program
-
-    program(run=_run)
+    main.program(run=_run)
 
 
 def _run(argv: Sequence[str], output: Output, alone: bool) -> int:

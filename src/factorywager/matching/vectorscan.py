@@ -59,7 +59,7 @@ def load_engine() -> Any:
         UnavailableError: it is not installed, or does not work.
     """
     try:
-        import hyperscan
+        import hyperscan  # noqa: PLC0415 - the `scan` extra
     except ImportError:
         raise UnavailableError("scanning requires the hyperscan package", hint=format_extra_hint("scan")) from None
     _self_test(hyperscan)

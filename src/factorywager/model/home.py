@@ -26,7 +26,7 @@ def user_home() -> str | None:
     home = os.environ.get("HOME", "")
     if not home.startswith("/"):
         try:
-            import pwd
+            import pwd  # noqa: PLC0415 - not on Windows
 
             home = pwd.getpwuid(os.getuid()).pw_dir
         except ImportError, KeyError:

@@ -1,12 +1,13 @@
 """`Secret`: a value that is masked when printed."""
 
+import builtins
 import functools
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 lazy import datetime
-lazy from _operator import _compare_digest as compare_digest
+lazy from _operator import _compare_digest as compare_digest  # `hmac`'s, without importing that
 lazy from hashlib import blake2b
 
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError
@@ -45,7 +46,7 @@ class Secret:
 
     expires: datetime.datetime | None
 
-    def __init__(self, value: str | bytes | bytearray | memoryview) -> None:
+    def __init__(self, value: str | builtins.bytes | bytearray | memoryview) -> None:
         if isinstance(value, str):
             try:
                 value = value.encode()
@@ -155,7 +156,7 @@ class Secret:
     @classmethod
     def __get_pydantic_core_schema__(cls, source: Any, handler: Any) -> Any:
         """Lets pydantic models have `Secret` fields: they accept text, and dump ``**********`` to JSON."""
-        from pydantic_core import PydanticCustomError, core_schema
+        from pydantic_core import PydanticCustomError, core_schema  # noqa: PLC0415 - optional
 
         def validate(value: Any) -> Secret:
             try:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from factorywager.middleware import BaseOperations
 from factorywager.middleware.audit import AuditMiddleware
@@ -21,19 +21,16 @@ from factorywager.model.operation import ANONYMOUS_CALLER, Caller
 from factorywager.model.settings import is_behind_broker
 from factorywager.stores.choice import StoreChoice
 from factorywager.stores.store import Store, Terms
+lazy from factorywager.flow import Flow
+lazy from factorywager.middleware.cache import Cache
 lazy from factorywager.middleware.caching import CacheMiddleware
-lazy from factorywager.middleware.observers import ObserverMiddleware
+lazy from factorywager.middleware.observers import Observer, ObserverMiddleware
 lazy from factorywager.middleware.offline import OfflineMiddleware
 lazy from factorywager.middleware.protection.key_prompt import ask_for_key
 lazy from factorywager.stores.registry import open_user_store
 
 if TYPE_CHECKING:
-    from typing import Self
-
-    from factorywager.flow import Flow
     from factorywager.formats.age.keys import PrivateKey
-    from factorywager.middleware.cache import Cache
-    from factorywager.middleware.observers import Observer
     from factorywager.middleware.protection.keys import KeyRecord
     from factorywager.model import Ref
 

@@ -87,7 +87,7 @@ def run_child() -> None:
 
 def _limit_memory(kdf_memory: int) -> None:
     if sys.platform == "linux":
-        import resource
+        import resource  # noqa: PLC0415 - not on Windows
 
         limit = kdf_memory + _EXTRA_MEMORY
         resource.setrlimit(resource.RLIMIT_DATA, (limit, limit))

@@ -162,7 +162,7 @@ def read_environment_values() -> ValueFile:
     """The variables of this process."""
     variables: Mapping[str, str] = os.environ
     if sys.platform == "win32":
-        from factorywager.system.windows_environment import restore_case
+        from factorywager.system.windows_environment import restore_case  # noqa: PLC0415 - Windows only
 
         variables = restore_case(variables)
     return ValueFile(None, None, None, b"", [FoundValue(key, value) for key, value in variables.items()])

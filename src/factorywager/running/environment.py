@@ -77,7 +77,7 @@ def encode_name(name: str) -> bytes:
 def respell_names(variables: dict[bytes, bytes], spellings: Collection[str]) -> dict[bytes, bytes]:
     """The variables as a program gets them: on Windows, spelled as in ``spellings`` or else in our own environment."""
     if sys.platform == "win32":
-        from factorywager.system.windows_environment import restore_case
+        from factorywager.system.windows_environment import restore_case  # noqa: PLC0415 - Windows only
 
         names = restore_case({os.fsdecode(name): os.fsdecode(name) for name in variables}, spellings)
         return {os.fsencode(name): variables[os.fsencode(key)] for name, key in names.items()}

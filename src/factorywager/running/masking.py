@@ -130,7 +130,7 @@ def list_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     """The forms to mask; on Windows also in the legacy encodings that cmd.exe and Python, say, use for pipes."""
     forms = [*list_masked_forms(values)]
     if sys.platform == "win32":
-        from factorywager.system.supervision.windows_streams import encode_in_code_pages
+        from factorywager.system.supervision.windows_streams import encode_in_code_pages  # noqa: PLC0415 - Windows only
 
         for name, value in values.items():
             for encoded in encode_in_code_pages(value):

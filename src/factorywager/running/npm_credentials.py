@@ -168,7 +168,7 @@ def serve_global_npmrc(
         files: the in-memory files of a previous call, in which the file is replaced.
         inherited: whether this process becomes npm.
     """
-    from factorywager.system.supervision.files import MemoryFiles
+    from factorywager.system.supervision.files import MemoryFiles  # noqa: PLC0415 - not on Windows
 
     with suppress(PlatformError):  # else it keeps the variables
         files = files or MemoryFiles(inherited=inherited)

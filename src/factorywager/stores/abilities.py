@@ -3,6 +3,7 @@
 Every method is a flow, and follows the error rules in ``store.py``.
 """
 
+import builtins
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import Literal, Protocol, runtime_checkable
@@ -50,7 +51,7 @@ class Remote(Protocol):
 class Lists(Protocol):
     """Can list its secrets by querying the store itself, not a separate index of names."""
 
-    def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]: ...
+    def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]: ...
 
 
 @runtime_checkable

@@ -13,10 +13,10 @@ def import_aesgcm() -> type[AESGCM]:
     is where the class comes from, and may move.
     """
     try:
-        from cryptography.hazmat.bindings._rust import openssl
+        from cryptography.hazmat.bindings._rust import openssl  # noqa: PLC0415 - its absence is handled
 
         return openssl.aead.AESGCM
     except ImportError, AttributeError:
-        from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # noqa: PLC0415 - its absence is handled
 
         return AESGCM

@@ -142,7 +142,7 @@ class ChildProcess:
     def limit_memory(self, size: int) -> None:
         """Let it have no more private memory than this many bytes (prlimit(2), `RLIMIT_DATA`).  Linux only."""
         if sys.platform == "linux":
-            import resource
+            import resource  # noqa: PLC0415 - not on Windows
 
             with suppress(OSError):  # it has ended
                 resource.prlimit(self._process.pid, resource.RLIMIT_DATA, (size, size))
@@ -188,7 +188,7 @@ class ChildProcess:
             Its size, or 0 if it stays as it was.
         """
         if sys.platform == "linux":
-            import fcntl
+            import fcntl  # noqa: PLC0415 - not on Windows
 
             with suppress(OSError, AttributeError):  # beyond the user's limit, or a Python without the constant
                 return fcntl.fcntl(self._output.fileno(), fcntl.F_SETPIPE_SZ, size)

@@ -38,7 +38,7 @@ def create_mark() -> int:
 def set_mark(mark: int, limit: int = _RLIMIT_LOCKS) -> int | None:
     """Mark this process and its future descendants, on Linux. Returns the previous mark, or None if that failed."""
     if sys.platform == "linux":
-        import resource
+        import resource  # noqa: PLC0415 - not on Windows
 
         with suppress(OSError, ValueError):
             previous, hard = resource.getrlimit(limit)
@@ -64,7 +64,7 @@ def find_descendant(mark: int, text: str) -> int | None:
 def has_mark(pid: int, mark: int, limit: int = _RLIMIT_LOCKS) -> bool:
     """Whether a process has a mark of `set_mark`."""
     if sys.platform == "linux":
-        import resource
+        import resource  # noqa: PLC0415 - not on Windows
 
         with suppress(OSError):  # it has ended, or is another user's
             return resource.prlimit(pid, limit)[0] == mark

@@ -25,7 +25,7 @@ def call(function: str, *arguments: int | None) -> int | None:
         return None
     try:
         # what `ctypes` is made of: it takes 0.4 ms to import instead of 1.4 (python -X importtime)
-        import _ctypes
+        import _ctypes  # noqa: PLC0415 - its absence is handled
 
         address = _ctypes.dlsym(_ctypes.dlopen(None, 0), function)  # type: ignore[arg-type, unused-ignore]  # None: the process
         return int(_ctypes.call_function(address, arguments))

@@ -53,7 +53,7 @@ def _read_windows_variables() -> dict[str, str]:
     """A task gets those that are saved for the machine and for the user, as `setx` does."""
     variables: dict[str, str] = {}
     if sys.platform == "win32":
-        import winreg
+        import winreg  # noqa: PLC0415 - Windows only
 
         places = (
             (winreg.HKEY_LOCAL_MACHINE, r"SYSTEM\CurrentControlSet\Control\Session Manager\Environment"),

@@ -47,7 +47,7 @@ if not TYPE_CHECKING:  # or a type checker would accept any name
         if name not in _HOME:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         if name in ("StoreConformance", "DriverConformance"):
-            import pytest
+            import pytest  # noqa: PLC0415 - optional
 
             pytest.register_assert_rewrite(f"{__name__}.conformance")  # so that a failure shows both sides
         value = getattr(import_module(_HOME[name], __name__), name)

@@ -1,22 +1,21 @@
 """The pytest plugin. It imports nothing until one of its fixtures is used."""
 
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from typing import TYPE_CHECKING
-lazy from contextlib import ExitStack
 
 import pytest
 
 lazy from factorywager.model.settings import Settings
 
-lazy from .isolation import isolated
+lazy from .isolation import IsolatedSecrets, isolated
 
 if TYPE_CHECKING:
-    from .isolation import IsolatedSecrets
     from .secret_service import FakeSecretService, Personality
 
 
 @pytest.fixture
-def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., FakeSecretService]]:
+def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., "FakeSecretService"]]:  # noqa: UP037 - pytest 8 evaluates it, and it needs an extra
     """A function that starts a `FakeSecretService` and makes it the session bus until the test ends.
 
     Pass it the daemon to imitate, such as `KWALLET`. The default is GNOME Keyring. If no store is named,
@@ -25,7 +24,7 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
     with ExitStack() as stack:
 
         def start(personality: Personality | None = None) -> FakeSecretService:
-            from .secret_service import GNOME_KEYRING, FakeSecretService
+            from .secret_service import GNOME_KEYRING, FakeSecretService  # noqa: PLC0415 - the `testing` extra
 
             fake = stack.enter_context(FakeSecretService(personality or GNOME_KEYRING))
             monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
@@ -37,7 +36,7 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
 
 
 @pytest.fixture
-def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator[IsolatedSecrets]:
+def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator["IsolatedSecrets"]:  # noqa: UP037 - pytest 8 would import it
     """Redirect all use of FactoryWager to one in-memory store until the test ends. The keyring is not touched.
 
     Child processes get an empty vault in pytest's temporary directory instead; see `IsolatedSecrets`. For another

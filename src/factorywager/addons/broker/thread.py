@@ -41,7 +41,7 @@ class BrokerThread:
             listener = opened.enter_context(_listen())
             folder = opened.enter_context(closing(windows_folder.WindowsFolder()))  # no secret goes there
             self._opening = BrokerEndpoint(folder, listener)
-            from .session import BrokerSession  # after `BrokerEndpoint` has checked for the packages
+            from .session import BrokerSession  # noqa: PLC0415 - the `broker` extra
 
             self._session = BrokerSession(self._opening)
             self._opened = opened.pop_all()

@@ -37,7 +37,7 @@ def _read_store(name: str) -> list[tuple[bytes, set[str] | bool]]:
 
 def _read_certifi() -> list[bytes]:
     try:
-        import certifi
+        import certifi  # noqa: PLC0415 - optional
     except ImportError:
         return []
     return [b64decode(text) for text in re.findall("-----BEGIN CERTIFICATE-----([^-]+)", certifi.contents())]

@@ -119,7 +119,7 @@ def _nacl() -> Any:
         UnavailableError: the ``mariadb`` extra is not installed.
     """
     try:
-        from nacl import bindings
+        from nacl import bindings  # noqa: PLC0415 - the `mariadb` extra
     except ImportError:
         raise UnavailableError(
             "MariaDB's ed25519 authentication requires the PyNaCl package", hint=format_extra_hint("mariadb")

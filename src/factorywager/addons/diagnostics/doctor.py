@@ -203,8 +203,8 @@ def _check_helpers() -> list[Diagnosis]:
         Diagnosis(
             "note",
             f"{failure.tool} {failure.place}".strip(),
-            f"the credential helper failed on {datetime.datetime.fromtimestamp(failure.time, datetime.UTC):%Y-%m-%d %H:%M} UTC "
-            f"with {failure.code}",
+            "the credential helper failed on "
+            f"{datetime.datetime.fromtimestamp(failure.time, datetime.UTC):%Y-%m-%d %H:%M} UTC with {failure.code}",
             "look up the error code in docs/reference/errors.md",
         )
         for failure in read_recent_failures(5)

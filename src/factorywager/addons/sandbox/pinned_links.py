@@ -1,5 +1,6 @@
 """Makes symbolic links mount points, so that a sandboxed command can follow them but not replace them."""
 
+import ctypes
 import os
 import sys
 from collections.abc import Sequence
@@ -20,7 +21,6 @@ def pin_links(paths: Sequence[str]) -> None:
     """
     if sys.platform != "linux":
         raise NotImplementedError
-    import ctypes
 
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.unshare(_NEW_MOUNTS):

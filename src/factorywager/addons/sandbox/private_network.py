@@ -18,6 +18,9 @@ from factorywager.system.files.descriptor import redirect_to_null
 from factorywager.system.launch import NOT_EXECUTABLE, NotStartedError, Program, drop_inherited_state
 from factorywager.system.libc import call
 from factorywager.system.processes import IMPORT_PATH, python_argv
+lazy from factorywager.system.supervision.child import fork_child
+
+lazy from .pinned_links import pin_links
 
 CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); "
@@ -52,9 +55,7 @@ class PrivateNetwork:
     def __init__(self, trial: Sequence[str]) -> None:
         if sys.platform == "win32":
             raise NotImplementedError
-        import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
-
-        from factorywager.system.supervision.child import fork_child
+        import fcntl  # noqa: F401, PLC0415 - the child must import nothing: a lost thread may hold the lock
 
         self._channel, theirs = socket.socketpair()
         with theirs:
@@ -116,7 +117,7 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
     """Make the network, in a process of its own, which then becomes the trial."""
     if sys.platform == "win32":
         raise NotImplementedError
-    import fcntl
+    import fcntl  # noqa: PLC0415 - not on Windows
 
     try:
         user, group = os.geteuid(), os.getegid()
@@ -145,7 +146,7 @@ def enter() -> NoReturn:
     """Run the launcher, whose arguments `PrivateNetwork.inside` made."""
     if sys.platform != "linux":
         raise NotImplementedError
-    from .supervision import run_sandboxed
+    from .supervision import run_sandboxed  # noqa: PLC0415 - before the launcher enters the sandbox
 
     user, network, supervisor, count, *words = sys.argv[1:]
     links, words = words[: int(count)], words[int(count) :]
@@ -155,8 +156,6 @@ def enter() -> NoReturn:
             if call("setns", int(namespace), 0) != 0:
                 raise NotStartedError("cannot enter the sandbox's network namespace", NOT_EXECUTABLE)
         if links:
-            from .pinned_links import pin_links
-
             pin_links(links)
         drop_inherited_state(link_user_keyring=False)
         os.closerange(3, os.sysconf("SC_OPEN_MAX"))

@@ -100,7 +100,7 @@ def _lock(descriptor: int, kind: Literal["EX", "SH", "UN"]) -> bool:
     """Call flock(2) without waiting, and return whether it succeeded."""
     if sys.platform != "linux":
         raise NotImplementedError
-    import fcntl
+    import fcntl  # noqa: PLC0415 - not on Windows
 
     try:
         fcntl.flock(descriptor, getattr(fcntl, f"LOCK_{kind}") | fcntl.LOCK_NB)

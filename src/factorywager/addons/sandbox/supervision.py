@@ -11,6 +11,7 @@ import sys
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Final, NoReturn
+lazy import _socket  # `socket` takes 5 ms to import
 
 from factorywager.system.launch import NOT_EXECUTABLE, NotStartedError, Program
 from factorywager.system.libc import call
@@ -69,8 +70,6 @@ class _Sandbox:
     """The namespaces that bubblewrap has set up."""
 
     def __init__(self, bubblewrap: Sequence[str]) -> None:
-        import _socket  # `socket` takes 5 ms to import
-
         self._keeper, theirs = (end.detach() for end in _socket.socketpair())
         info, their_info = os.pipe()
         os.set_inheritable(their_info, True)

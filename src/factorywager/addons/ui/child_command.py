@@ -118,9 +118,9 @@ def _open_pty() -> tuple[int, int]:
     """A terminal for standard error, because a command shows its progress only there; a pipe on Windows."""
     if sys.platform == "win32":
         return os.pipe()
-    import fcntl
-    import pty
-    import termios
+    import fcntl  # noqa: PLC0415 - not on Windows
+    import pty  # noqa: PLC0415 - not on Windows
+    import termios  # noqa: PLC0415 - not on Windows
 
     ours, theirs = pty.openpty()
     fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 500, 0, 0))  # the screen breaks the lines

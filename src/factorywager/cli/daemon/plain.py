@@ -30,7 +30,7 @@ def main() -> NoReturn:
     """
     del sys.argv[0]
     if sys.platform == "linux" and sys.argv[0] == "serve":
-        from .server import serve
+        from .server import serve  # noqa: PLC0415 - Linux only
 
         serve(sys.argv[1])
         sys.exit()

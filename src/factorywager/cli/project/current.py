@@ -10,6 +10,7 @@ lazy from factorywager.model import __version__
 lazy from factorywager.project.inventory import take_inventory
 lazy from factorywager.project.location import get_current_directory, may_have_project
 lazy from factorywager.project.ownership.guard import ServiceGuard
+lazy from factorywager.project.project import load_project as read_project
 lazy from factorywager.project.resolver import Resolver
 lazy from factorywager.project.service_projects import ServiceFinder
 lazy from factorywager.project.trust import Trust
@@ -41,9 +42,7 @@ def _load_current_project(session: Session) -> Project:
 
 def load_project(session: Session, profiles: Sequence[str], directory: str | None = None) -> Project:
     """Read a project with other profiles than the settings', or of a different directory."""
-    from factorywager.project.project import load_project
-
-    loaded = load_project(directory, profiles, os.environ, __version__)
+    loaded = read_project(directory, profiles, os.environ, __version__)
     for warning in loaded.warnings:
         session.output.warning(warning)
     add_guard(session, loaded)

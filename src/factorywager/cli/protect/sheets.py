@@ -70,7 +70,7 @@ def load_wordlist() -> Sequence[str]:
 def _import_shamir() -> Any:
     """Import the library on first use: that costs almost as much as a whole `get`."""
     try:
-        import shamir_mnemonic
+        import shamir_mnemonic  # noqa: PLC0415 - its absence is handled
     except ImportError:
         raise UnavailableError(
             "the shamir-mnemonic package is required for recovery sheets", hint="reinstall FactoryWager"

@@ -83,7 +83,7 @@ class Editor:
             self._words = ["/bin/sh", "-c", f'{line.strip()} "$@"', "sh"]  # as git runs it
         self._name = re.sub(r"[^\w.]+", "-", name)[-100:].lstrip("-.") or "value"
         if sys.platform == "win32":
-            from factorywager.system.supervision.windows_folder import delete_leftovers
+            from factorywager.system.supervision.windows_folder import delete_leftovers  # noqa: PLC0415 - Windows only
 
             delete_leftovers()
             # no reserved name such as `aux`; and without an extension, Notepad would save under another name
@@ -141,12 +141,12 @@ def _split_on_windows(line: str) -> list[str]:
 
 def _run_editor(argv: Sequence[str], environment: Mapping[str, str], folder: str) -> int:
     if sys.platform == "win32":
-        from factorywager.system.supervision.windows_supervisor import WindowsSupervisor as Supervisor
-        from factorywager.system.windows_environment import restore_case
+        from factorywager.system.supervision.windows_supervisor import WindowsSupervisor as Supervisor  # noqa: PLC0415 - Windows only
+        from factorywager.system.windows_environment import restore_case  # noqa: PLC0415 - Windows only
 
         environment = restore_case({**environment, "TEMP": folder, "TMP": folder})
     else:
-        from factorywager.system.supervision.supervisor import Supervisor
+        from factorywager.system.supervision.supervisor import Supervisor  # noqa: PLC0415 - not on Windows
 
     variables = {os.fsencode(name): os.fsencode(text) for name, text in {**environment, "TMPDIR": folder}.items()}
     return Supervisor(Program([os.fsencode(word) for word in argv], variables)).run()

@@ -1,5 +1,6 @@
 """`Redactor`: replace secrets with ``[masked:NAME]`` in text and in arbitrary objects."""
 
+import builtins
 from collections.abc import Mapping, Sequence
 from copy import copy
 from threading import Lock
@@ -99,7 +100,7 @@ class Redactor:
         collector(value)
         return ObjectWalk(self)(value) if collector.must_copy or self.finds(collector.texts) else value
 
-    def finds(self, texts: Sequence[str | bytes]) -> bool:
+    def finds(self, texts: Sequence[str | builtins.bytes]) -> bool:
         """Return whether any of the texts contains a secret. Searching many at once costs little more than one."""
         try:
             data = "\n".join(texts).encode("utf-8", "surrogatepass")  # type: ignore[arg-type]
@@ -109,7 +110,7 @@ class Redactor:
             return any(self.bytes(raw) != raw for raw in map(_to_bytes, texts))
         return self.bytes(data) != data
 
-    def bytes(self, data: bytes) -> bytes:
+    def bytes(self, data: builtins.bytes) -> builtins.bytes:
         """Return the bytes with every secret masked."""
         first, free = self._maskers
         try:

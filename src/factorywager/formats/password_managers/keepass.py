@@ -96,7 +96,7 @@ def unlock(
     if not is_database(raw):
         raise CorruptError(f"{file}: not a KeePass database")
     pykeepass = import_optional("pykeepass", "pykeepass", "keepass")
-    from pykeepass.exceptions import CredentialsError
+    from pykeepass.exceptions import CredentialsError  # noqa: PLC0415 - the `keepass` extra
 
     try:
         # With any key, pykeepass reads only the header; without one it would derive the key before the limits are
@@ -128,7 +128,7 @@ def _capture_logged_errors() -> Iterator[list[str]]:
 
     They are taken where they are logged: a program's ``logging.config.dictConfig`` disables the loggers that exist.
     """
-    from pykeepass.kdbx_parsing import common
+    from pykeepass.kdbx_parsing import common  # noqa: PLC0415 - the `keepass` extra
 
     class Listener(LoggerAdapter[Any]):
         def error(self, msg: object, *args: object, **options: Any) -> None:

@@ -18,13 +18,13 @@ from factorywager.stores.store import VERSIONS_KEPT
 from factorywager.stores.vault.entries import VaultEntries, from_microseconds
 from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
 from factorywager.system.files.private import create_private, try_remove
+lazy from factorywager.model.info import Version
 
 from . import BACKDATED_MARKER
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from factorywager.model.info import Version
     from factorywager.stores.abilities import Former, PreviousVersionRows
     from factorywager.stores.store import Store, Terms
 
@@ -89,7 +89,6 @@ class HistoryArchive:
 
     def read_history(self, ref: Ref, terms: Terms) -> Flow[VersionHistory]:
         """Return the previous versions of an entry."""
-        from factorywager.model import Version
 
         def read(entries: VaultEntries) -> VersionHistory:
             versions = [

@@ -3,25 +3,23 @@
 A module is imported when one of its verbs is first used: all together would add 4 % to a `get`.
 """
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from factorywager.errors import ArgumentValueError
+lazy from factorywager.stores.abilities import Lists
+
+lazy from . import entries, making, reading
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.model import Info, Ref
     from factorywager.stores.store import Store, Terms
 
-    from . import entries, making, reading
-
 __all__ = ["entries", "making", "reading"]
 
 
 def list_entries(store: Store, terms: Terms, service: str | None) -> Flow[list[Info]]:
     """The action of ``list``, which several of the modules need."""
-    from factorywager.stores.abilities import Lists
-
     if not isinstance(store, Lists):
         raise ArgumentValueError(f"the {store.name} store does not support listing secrets")
     return (yield from store.list(service, terms))
@@ -35,9 +33,3 @@ def exists(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
     if value is not None:
         value.wipe()
     return value is not None
-
-
-def __getattr__(name: str) -> Any:
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return import_module(f".{name}", __name__)  # which also makes it an attribute: this runs once for each

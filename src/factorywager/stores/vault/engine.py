@@ -289,7 +289,7 @@ def _leak_unclosed() -> None:
 
 def _prepare_for_fork() -> None:
     """Import what `_leak` needs: it takes 1.4 ms, which only a program that forks pays."""
-    import ctypes  # noqa: F401
+    import ctypes  # noqa: F401, PLC0415 - before the fork
 
 
 forks.call_before_fork(_prepare_for_fork)
@@ -323,7 +323,7 @@ def import_apsw() -> Any:
         UnavailableError: it is not installed, or cannot encrypt.
     """
     try:
-        import apsw
+        import apsw  # noqa: PLC0415 - its absence is handled
     except ImportError:
         apsw = None  # type: ignore[assignment]
     # Plain `apsw` has the same module name, and would write everything unencrypted, without an error.

@@ -101,7 +101,7 @@ def needs_user_bus_mark() -> bool:
 def _has_own_home() -> bool:
     if sys.platform == "win32":
         return True
-    import pwd
+    import pwd  # noqa: PLC0415 - not on Windows
 
     home = os.environ.get("HOME") or Settings.current().home
     try:

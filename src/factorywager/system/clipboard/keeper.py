@@ -74,7 +74,7 @@ def _make_program_opener(name: str) -> Callable[[Mapping[str, str]], Clipboard]:
 
 def _open_wayland(environment: Mapping[str, str]) -> Clipboard:
     if sys.platform != "win32":
-        from .wayland import WaylandClipboard
+        from .wayland import WaylandClipboard  # noqa: PLC0415 - not on Windows
 
         return WaylandClipboard(environment)
     raise NotImplementedError

@@ -82,7 +82,7 @@ class FileErrors(NamedTuple):
     def _explain_other_owner(self, path: str, action: FileAction) -> StoreError | None:
         """The error for a file of this program's own that another user owns, as after root has restored a backup."""
         if sys.platform == "win32":
-            from .windows_private import diagnose_lockout
+            from .windows_private import diagnose_lockout  # noqa: PLC0415 - Windows only
 
             return diagnose_lockout(path, self.store)
         if action != "use":
@@ -154,7 +154,7 @@ def flush_file(descriptor: int, *, data_only: bool = False) -> None:
         OSError: the data could not be stored.
     """
     if sys.platform == "darwin":
-        import fcntl
+        import fcntl  # noqa: PLC0415 - not on Windows
 
         try:
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
@@ -362,7 +362,7 @@ def is_open_for_writing(descriptor: int) -> bool:
     """
     if sys.platform == "win32":
         raise NotImplementedError
-    import fcntl
+    import fcntl  # noqa: PLC0415 - not on Windows
 
     return fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
 

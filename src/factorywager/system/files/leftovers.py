@@ -44,7 +44,7 @@ def _join_writers(directory: str, stack: ExitStack) -> bool:
     """Hold the shared lock until the stack is closed, and return whether nobody else had it."""
     is_alone = True
     if sys.platform != "win32":
-        import fcntl
+        import fcntl  # noqa: PLC0415 - not on Windows
 
         descriptor = os.open(directory, os.O_RDONLY)
         stack.callback(os.close, descriptor)

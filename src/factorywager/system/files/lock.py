@@ -78,11 +78,11 @@ class FileLock:
         """
         try:
             if sys.platform == "win32":
-                import msvcrt
+                import msvcrt  # noqa: PLC0415 - Windows only
 
                 msvcrt.locking(self._descriptor, msvcrt.LK_NBLCK, 1)
             else:
-                import fcntl
+                import fcntl  # noqa: PLC0415 - not on Windows
 
                 fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
@@ -111,11 +111,11 @@ class FileLock:
         """
         try:
             if sys.platform == "win32":
-                import msvcrt
+                import msvcrt  # noqa: PLC0415 - Windows only
 
                 msvcrt.locking(self._descriptor, msvcrt.LK_UNLCK, 1)
             else:
-                import fcntl
+                import fcntl  # noqa: PLC0415 - not on Windows
 
                 fcntl.flock(self._descriptor, fcntl.LOCK_UN)
         except OSError as error:

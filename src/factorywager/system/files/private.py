@@ -63,7 +63,7 @@ def _make(path: str, *, is_retry: bool = False) -> None:
         if sys.platform != "win32":
             os.mkdir(path, 0o700)
         elif not os.path.isdir(path):
-            from .windows_private import create_user_folder
+            from .windows_private import create_user_folder  # noqa: PLC0415 - Windows only
 
             create_user_folder(path)
     except FileNotFoundError:

@@ -16,6 +16,7 @@ from typing import Final, NoReturn
 from factorywager.system import keyctl, launch  # noqa: F401 - a child must import nothing: a thread that it lost may hold the lock
 from factorywager.system.files.descriptor import redirect_to_null
 from factorywager.system.launch import NotStartedError, Program
+lazy from factorywager.system.start import block_signals
 
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
 
@@ -134,7 +135,7 @@ def exit_like_child(status: int) -> int:
         raise NotImplementedError
     if not os.WIFSIGNALED(status):
         return os.waitstatus_to_exitcode(status)
-    import resource
+    import resource  # noqa: PLC0415 - not on Windows
 
     number = os.WTERMSIG(status)
     with suppress(OSError, ValueError):
@@ -216,7 +217,6 @@ def start_background_thread(function: Callable[[], None], name: str) -> threadin
     if sys.platform == "win32":  # only the main thread gets any there
         thread.start()
         return thread
-    from factorywager.system.start import block_signals
 
     mask = block_signals(signal.valid_signals())
     try:

@@ -171,7 +171,7 @@ class FolderFiles:
 
     def __init__(self, environment: Mapping[str, str] = os.environ, base: str | None = None) -> None:
         name = (_PREFIX + os.urandom(5).hex())[:_NAME_LENGTH]
-        # The imports are here, because the process that removes the folder must import nothing (`child`).
+        # `partial` resolves the lazy names now. The process that removes the folder must import nothing (`child`).
         if base is None and sys.platform == "darwin":
             self._path = os.path.join(identify_path(gettempdir()), name)
             self._begin(partial(ram_disk.remove, self._path))

@@ -34,7 +34,7 @@ def open_private_folder(
     try:
         if sys.platform == "win32":
             raise PlatformError("Windows has no in-memory directory, and secrets must not be written to disk")
-        from .files import FolderFiles
+        from .files import FolderFiles  # noqa: PLC0415 - not on Windows
 
         return FolderFiles(environment)
     except PlatformError as error:
@@ -42,7 +42,7 @@ def open_private_folder(
             raise
         confirm_disk(error)
     if sys.platform == "win32":
-        from .windows_folder import WindowsFolder
+        from .windows_folder import WindowsFolder  # noqa: PLC0415 - Windows only
 
         return WindowsFolder()
     else:

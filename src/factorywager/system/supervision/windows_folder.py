@@ -42,7 +42,7 @@ class WindowsFolder:
     """
 
     def __init__(self) -> None:
-        from factorywager.system.files.windows_private import create_private_file, create_private_folder
+        from factorywager.system.files.windows_private import create_private_file, create_private_folder  # noqa: PLC0415 - Windows only
 
         base = _find_base()
         if base is None:
@@ -69,7 +69,7 @@ class WindowsFolder:
             ArgumentValueError: Windows does not allow this name.
             AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
         """
-        from factorywager.system.files.windows_private import create_private_file
+        from factorywager.system.files.windows_private import create_private_file  # noqa: PLC0415 - Windows only
 
         name = re.split(r"[\\/]", name)[-1]
         if _INVALID.search(name):

@@ -109,8 +109,8 @@ class WindowsSupervisor:
     def _start(self) -> StartedProcess:
         redirections: dict[int, int] = {}
         if self._make_filter is not None:
-            from .windows_relay import WindowsRelay
-            from .windows_streams import group_outputs
+            from .windows_relay import WindowsRelay  # noqa: PLC0415 - Windows only
+            from .windows_streams import group_outputs  # noqa: PLC0415 - Windows only
 
             for numbers in group_outputs():
                 relay = WindowsRelay(numbers[0], partial(self._make_filter, STREAM_NAMES[numbers]), self._show)

@@ -100,7 +100,7 @@ class Terminal:
         """Drop what was typed or pasted and not yet read."""
         if sys.platform == "win32":
             raise NotImplementedError
-        import termios
+        import termios  # noqa: PLC0415 - not on Windows
 
         with suppress(termios.error):  # the terminal is gone
             termios.tcflush(self._descriptor, termios.TCIFLUSH)
@@ -109,7 +109,7 @@ class Terminal:
         """Undo the `NoEcho` of a process that was killed at its prompt. A raw mode has no ISIG, and stays."""
         if sys.platform == "win32":
             raise NotImplementedError
-        import termios
+        import termios  # noqa: PLC0415 - not on Windows
 
         silenced = termios.ECHO | termios.ICANON | termios.IEXTEN
         with suppress(termios.error):  # the terminal is gone
@@ -163,7 +163,7 @@ class Terminal:
         """`_discard_rest` after a visible answer, where the terminal would withhold an unfinished last line."""
         if sys.platform == "win32":
             raise NotImplementedError
-        import termios
+        import termios  # noqa: PLC0415 - not on Windows
 
         modes = termios.tcgetattr(self._descriptor)
         unbuffered = [*modes[:3], modes[3] & ~termios.ICANON, *modes[4:6], [*modes[6]]]

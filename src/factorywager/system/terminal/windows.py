@@ -28,7 +28,7 @@ class Console:
     """
 
     def __init__(self) -> None:
-        import msvcrt
+        import msvcrt  # noqa: PLC0415 - Windows only
 
         self._keys: Any = msvcrt
         self._input = open_terminal("CONIN$")

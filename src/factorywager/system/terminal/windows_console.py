@@ -188,7 +188,7 @@ def _load_kernel() -> Any:
 
 
 def _get_handle(descriptor: int) -> ctypes.c_void_p:
-    import msvcrt
+    import msvcrt  # noqa: PLC0415 - Windows only
 
     return ctypes.c_void_p(msvcrt.get_osfhandle(descriptor))  # type: ignore[attr-defined, unused-ignore]
 

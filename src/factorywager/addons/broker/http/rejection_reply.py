@@ -49,7 +49,7 @@ async def send_rejection(
     if greeting.startswith(TLS_HANDSHAKE):
         await stream.start_tls(authority.context(host))
         if stream.protocol == "h2":
-            from .http2 import Http2Forwarder
+            from .http2 import Http2Forwarder  # noqa: PLC0415 - the `broker` extra
 
             return await Http2Forwarder(stream, host, port, values).reject_connection(rejection)
     elif not _HTTP.match(greeting):

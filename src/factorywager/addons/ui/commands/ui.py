@@ -27,7 +27,7 @@ def run(session: Session, options: Options) -> Result[None]:
     for name in [name for name in os.environ if name.startswith("TEXTUAL")]:
         del os.environ[name]  # with some of them, Textual writes what is typed and shown into a file
     try:
-        from factorywager.addons.ui.app import OverviewApp
+        from factorywager.addons.ui.app import OverviewApp  # noqa: PLC0415 - the `ui` extra
     except ModuleNotFoundError as error:
         if error.name is None or not error.name.startswith(("textual", "rich")):
             raise

@@ -133,7 +133,7 @@ def _find_desktop_clipboard(environment: Mapping[str, str], *, in_wsl: bool) -> 
     if _is_installed("termux-clipboard-set", environment):
         return "termux"
     if sys.platform != "win32" and environment.get("WAYLAND_DISPLAY"):
-        from factorywager.system.clipboard.wayland import supports_data_control
+        from factorywager.system.clipboard.wayland import supports_data_control  # noqa: PLC0415 - not on Windows
 
         if supports_data_control(environment):
             return "wayland"
