@@ -19,15 +19,8 @@ if TYPE_CHECKING:
     from factorywager.middleware.observers import Observer
 
 
-class _Missing:
-    """The type of ``MISSING``, which distinguishes an argument left out from one that is ``None``."""
-
-    def __repr__(self) -> str:
-        return "<missing>"
-
-
-# its type is Any, so that parameters of every type can have it as their default
-MISSING: Final[Any] = _Missing()
+# An argument that was left out, as opposed to `None`. Its type is Any, so that it can be any parameter's default.
+MISSING: Final[Any] = sentinel("MISSING")
 
 NEEDS_OPTIONS = "secrets.{verb} requires an options object"
 NOT_AN_OBJECT = "Expected options to be an object"

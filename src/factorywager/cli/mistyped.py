@@ -1,7 +1,6 @@
 """The error for an unknown command, with a suggestion.  The typed word is never repeated: it could be a secret."""
 
 from collections.abc import Sequence
-from types import MappingProxyType
 from typing import Final
 
 from factorywager.errors import ArgumentValueError
@@ -43,7 +42,7 @@ _NOT_NEEDED: Final = {
     "daemon": "the daemon starts and stops by itself; set FACTORYWAGER_READY=0 to turn it off",
     "uninstall": "first get your secrets back with `fw import --undo` or `fw store export`, then remove the package",
 }
-_SUBCOMMAND_SYNONYMS: Final = MappingProxyType({"ls": "list", "rm": "remove", "enable": "on", "disable": "off"})
+_SUBCOMMAND_SYNONYMS: Final = frozendict({"ls": "list", "rm": "remove", "enable": "on", "disable": "off"})
 
 _SIMILARITY_CUTOFF: Final = 0.8  # difflib's ratio: `improt` is close to `import`, but `reset` is not close to `set`
 

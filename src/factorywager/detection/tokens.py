@@ -6,7 +6,6 @@ text and for bytes, without a repetition inside a repetition, so that matching t
 
 import re
 from functools import cache
-from types import MappingProxyType
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -189,7 +188,7 @@ _COMMON_TOKENS: Final = (
 # developers.openai.com/api/reference, platform.claude.com/docs/en/api, docs.digitalocean.com/reference/api,
 # twilio.com/docs/sendgrid/api-reference, docs.doppler.com/reference, developers.notion.com/reference,
 # core.telegram.org/bots/api, twilio.com/docs/usage/api.
-ISSUER_API_PATTERNS: Final = MappingProxyType(
+ISSUER_API_PATTERNS: Final = frozendict(
     {
         "anthropic": "api.anthropic.com",
         "digitalocean": "api.digitalocean.com",

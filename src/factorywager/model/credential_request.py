@@ -1,7 +1,6 @@
 """A tool's `CredentialRequest`, the store's `FoundCredential`, and the `ToolReply` that is sent back."""
 
 from collections.abc import Callable, Mapping
-from types import MappingProxyType
 from typing import Final, Literal
 lazy from urllib.parse import quote, unquote
 
@@ -59,7 +58,7 @@ class FoundCredential(NamedTuple):
 
     user: str = ""
     value: Secret | None = None
-    users: Mapping[str, str] = MappingProxyType({})
+    users: Mapping[str, str] = frozendict()
 
 
 class ToolReply(NamedTuple):

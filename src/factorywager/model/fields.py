@@ -6,7 +6,7 @@ lazy from configparser import Error, RawConfigParser
 
 lazy from .plurals import format_count
 
-_MISSING = object()
+_MISSING = sentinel("_MISSING")
 
 
 class InvalidValueError(ValueError):

@@ -1,6 +1,5 @@
 """The seven standard secret names of the default service, and their environment variables."""
 
-from types import MappingProxyType
 from typing import Final
 
 from .ref import variable_to_entry_name
@@ -12,7 +11,7 @@ API_TOKEN: Final = "tier-api-token"  # noqa: S105 - a name, not a token
 JWT_KEY: Final = "jwt-signing-key"
 DATABASE_ENTRIES: Final = ("db-host", "db-port", "db-user", "db-password", "db-database")
 
-NAME_OF_VARIABLE: Final = MappingProxyType(
+NAME_OF_VARIABLE: Final = frozendict(
     {
         "TIER_API_TOKEN": API_TOKEN,
         "DATABASE_HOST": "db-host",

@@ -12,7 +12,6 @@ import json
 import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from hashlib import blake2b
-from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from factorywager.errors import CorruptError
@@ -122,8 +121,8 @@ class PushRecord(NamedTuple):
     secrets: Mapping[str, PushedSecret]
     repository: dict[str, Any] | None = None
     destination: Destination | None = None
-    entries: Mapping[str, Collection[Ref]] = MappingProxyType({})
-    skipped: Mapping[str, str] = MappingProxyType({})
+    entries: Mapping[str, Collection[Ref]] = frozendict()
+    skipped: Mapping[str, str] = frozendict()
 
     @property
     def deployed(self) -> dict[str, PushedSecret]:

@@ -7,7 +7,6 @@ metadata costs more than a whole `get`.
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
@@ -126,9 +125,7 @@ def open_forwarded(settings: Settings) -> Store:
     return ForwardedStore(settings.find(SOCKET)[0])
 
 
-BUILT_IN_BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType(
-    {provider.name: provider for provider in BUILT_IN}
-)
+BUILT_IN_BY_NAME: Final[Mapping[str, BuiltInProvider]] = frozendict({provider.name: provider for provider in BUILT_IN})
 
 
 class InstalledProvider:

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Callable, Iterable, Mapping
-from types import MappingProxyType
 from typing import Any, Final, NamedTuple, Protocol
 
 from factorywager.errors import DeadlineError, PlatformError, StoreError, UnavailableError
@@ -153,7 +152,7 @@ class BearerAccess(NamedTuple):
 
     token: str
     url: str
-    extra_headers: Mapping[str, str] = MappingProxyType({})
+    extra_headers: Mapping[str, str] = frozendict()
 
     def headers(self, action: str, body: bytes | None) -> Mapping[str, str]:
         content_type = {} if body is None else {"Content-Type": "application/json"}
@@ -287,7 +286,7 @@ def send_unauthenticated(
 
 
 def fetch_page(
-    client: HttpClient, url: str, deadline: Deadline, headers: Mapping[str, str] = MappingProxyType({})
+    client: HttpClient, url: str, deadline: Deadline, headers: Mapping[str, str] = frozendict()
 ) -> Flow[HttpResponse]:
     """GET a URL. If the response has ``Retry-After``, wait and retry.
 

@@ -34,7 +34,7 @@ The asyncio version of [`Secrets`](#secrets), with the same arguments. Its metho
 
 _SECTION = re.compile(r"(Args|Attributes|Raises|Returns|Yields)(?: \((.*)\))?:")
 _ITEM = re.compile(r"([\w`*, .]+?): (.*)")
-_MISSING = re.compile(r" = (<[\w ]+>|\w+\([^)]*\))")  # what may be left out
+_MISSING = re.compile(r" = (MISSING|<[\w ]+>|\w+\([^)]*\))")  # what may be left out
 
 
 def page() -> str:

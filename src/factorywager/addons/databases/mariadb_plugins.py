@@ -7,7 +7,6 @@ import os
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 from hashlib import pbkdf2_hmac, sha1, sha256, sha512
-from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 lazy from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -222,7 +221,7 @@ def _base64_unpadded(raw: bytes) -> str:
     return b64encode(raw).decode().rstrip("=")
 
 
-PLUGINS: Final = MappingProxyType(
+PLUGINS: Final = frozendict(
     {
         NATIVE: AuthPlugin(_native, _hash_native),
         "ed25519": AuthPlugin(_ed25519, _hash_ed25519),

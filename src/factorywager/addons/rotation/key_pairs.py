@@ -7,7 +7,6 @@ import json
 from base64 import urlsafe_b64encode
 from collections.abc import Mapping
 from hashlib import sha256
-from types import MappingProxyType
 from typing import Final
 
 from cryptography.exceptions import UnsupportedAlgorithm
@@ -80,7 +79,7 @@ def new_signing_key(pem: bytes) -> bytes:
     )
 
 
-def public_jwk(pem: bytes, template: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
+def public_jwk(pem: bytes, template: Mapping[str, object] = frozendict()) -> dict[str, str]:
     """The public half of a private key, whose ``kid`` is its thumbprint, so that no two keys share one.
 
     Args:

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import groupby
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
@@ -44,10 +43,10 @@ class ChangePlan(NamedTuple):
     changes: Sequence[EntryChange]
     seal: str
     older: str | None = None
-    labels: Mapping[str, str] = MappingProxyType({})
-    duplicates: Mapping[str, str] = MappingProxyType({})
+    labels: Mapping[str, str] = frozendict()
+    duplicates: Mapping[str, str] = frozendict()
     synced: Collection[str] = ()
-    older_checkout: Mapping[str, str] = MappingProxyType({})
+    older_checkout: Mapping[str, str] = frozendict()
     withheld: Collection[str] = ()
 
     def label(self, name: str) -> str:

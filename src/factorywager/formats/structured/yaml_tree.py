@@ -19,7 +19,7 @@ _COMMENT: Final = re.compile(rf"(?<=[\s\[{{,])(?:{_QUOTED})|(?:(?m:^)|(?<=[ \t])
 _BEFORE_TEXT: Final = re.compile(r"(?:[&!]\S*\s+)*[\"']?")  # anchor, tag and opening quote
 _NULLS: Final = ("", "~", "null", "Null", "NULL")
 _NULL_TAG: Final = "tag:yaml.org,2002:null"
-_RESET: Final = object()  # a value tagged `!reset`, which Compose removes together with its key
+_RESET: Final = sentinel("_RESET")  # a value tagged `!reset`, which Compose removes together with its key
 
 # The size of a file with its aliases expanded, in values; Compose's parser allows about as many.
 _MAX_EXPANDED: Final = 1_000_000

@@ -7,7 +7,6 @@ import os
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from types import MappingProxyType
 from typing import Any, Final
 
 from factorywager.detection.names import classify_name
@@ -250,7 +249,7 @@ class DeclarationDrafts:
         return parse_profile(file) or suggest_deployment(os.path.basename(file), known)
 
     def build_declarations(
-        self, service: str | None, *, above: Sequence[str] = (), file_sources: Mapping[str, str] = MappingProxyType({})
+        self, service: str | None, *, above: Sequence[str] = (), file_sources: Mapping[str, str] = frozendict()
     ) -> dict[str, dict[str, Any]]:
         """The keys of each declaration.
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
@@ -43,7 +42,7 @@ class LocalValue(NamedTuple):
     outcome: ValueOutcome
     origin: ValueOrigin
     fingerprint: str | None
-    places: Mapping[str, Sequence[ValueLocation]] = MappingProxyType({})
+    places: Mapping[str, Sequence[ValueLocation]] = frozendict()
     is_own: bool = False
     secrets: Sequence[str] = ()
     own_secrets: Sequence[str] = ()

@@ -1,7 +1,6 @@
 """Every type of value, and its form in a manifest: ``type = "int"``, ``type = { int = { min = 1 } }``."""
 
 from collections.abc import Iterable, Mapping
-from types import MappingProxyType
 from typing import Any, Final
 
 from factorywager.model.fields import InvalidValueError
@@ -35,7 +34,7 @@ LIST: Final = ValueKind(
     },
 )
 
-KINDS: Final[Mapping[str, ValueKind]] = MappingProxyType(
+KINDS: Final[Mapping[str, ValueKind]] = frozendict(
     {kind.name: kind for kind in (*plain.KINDS, *addresses.KINDS, *encoded.KINDS, LIST)}
 )
 

@@ -6,7 +6,6 @@ An entry that the importing program would reject or alter is reported, with the 
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence
-from types import MappingProxyType
 from typing import Any, Final
 lazy import csv
 lazy from html import escape
@@ -161,7 +160,7 @@ def _add_expiry(notes: str, entry: ExportedEntry) -> str:
     return notes if entry.expires is None else f"{notes}\nexpires {entry.expires}".removeprefix("\n")
 
 
-MANAGERS: Final[Mapping[str, PasswordManager]] = MappingProxyType(
+MANAGERS: Final[Mapping[str, PasswordManager]] = frozendict(
     {
         "bitwarden": PasswordManager(
             "Bitwarden", ".json", _write_bitwarden, _check_bitwarden_limits, _describe_bitwarden_change

@@ -7,7 +7,6 @@ shows that it gets the login from the store before the old copy is lost.
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from shlex import quote
-from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 lazy import json
 
@@ -59,7 +58,7 @@ class ToolChange(NamedTuple):
     """
 
     texts: Sequence[str | None]
-    values: Mapping[str, str] = MappingProxyType({})
+    values: Mapping[str, str] = frozendict()
     entry: str | None = None
     index_logins: Sequence[IndexLogin] = ()
     advice: str | None = None
@@ -238,7 +237,7 @@ class LoginCall(NamedTuple):
     argv: Sequence[str]
     shows: Callable[[str], bool]
     given: str = ""
-    environment: Mapping[str, str | None] = MappingProxyType({})
+    environment: Mapping[str, str | None] = frozendict()
     unknown: Collection[int] = ()
     name: str = ""
     hint: str = ""

@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 from importlib import import_module
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.addons.rotation.driver import Driver, Means
@@ -35,7 +34,7 @@ if TYPE_CHECKING:  # as in `stores.provider`
         ssh,
     )
 
-DRIVERS: Final = MappingProxyType(
+DRIVERS: Final = frozendict(
     {
         "generated": "a random value that no other system needs to be told about",
         "postgresql": "the password of a PostgreSQL role, or of two alternating roles",
@@ -53,7 +52,7 @@ DRIVERS: Final = MappingProxyType(
 
 
 # The names of the servers in URLs and documents.
-ENGINES: Final = MappingProxyType(
+ENGINES: Final = frozendict(
     {
         "postgresql": "postgres|pgsql|psql",
         "mariadb": "maria|mysql",

@@ -8,7 +8,6 @@ import json
 import os
 from collections.abc import Callable, Mapping
 from functools import partial
-from types import MappingProxyType
 from typing import Any, Final
 
 from factorywager.addons.rotation.driver import Facts, Means
@@ -124,7 +123,7 @@ def _generate_key(old: Secret) -> Secret:
         return Secret(new_signing_key(bytes(view)))
 
 
-def _to_public_jwk(value: Secret, template: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
+def _to_public_jwk(value: Secret, template: Mapping[str, object] = frozendict()) -> dict[str, str]:
     with value.bytes as view:
         return public_jwk(bytes(view), template)
 

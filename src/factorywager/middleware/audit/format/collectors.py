@@ -6,7 +6,6 @@ Every format contains the log's identity and the record's number, so that a coll
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from json import dumps
-from types import MappingProxyType
 from typing import Any, Final
 
 from factorywager.model.operation import Verb
@@ -245,6 +244,6 @@ def _attributes(values: Mapping[str, Any]) -> list[dict[str, Any]]:
     ]
 
 
-FORMATTERS: Final[Mapping[str, EventFormatter]] = MappingProxyType(
+FORMATTERS: Final[Mapping[str, EventFormatter]] = frozendict(
     {"syslog": syslog, "cef": cef, "journal": journal, "ecs": ecs, "ocsf": ocsf, "otlp": otlp}
 )

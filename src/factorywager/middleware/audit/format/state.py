@@ -2,7 +2,6 @@
 
 import struct
 from binascii import crc32
-from types import MappingProxyType
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -23,7 +22,7 @@ ON: Final = 1
 REQUIRED: Final = 2  # an operation that cannot be recorded is rejected
 CLEAR_NAMES: Final = 4  # names are not encrypted
 DURABLE: Final = 8  # the record of a change is on the disk before the change is reported as done
-FLAGS_BY_NAME: Final = MappingProxyType({"required": REQUIRED, "clear names": CLEAR_NAMES, "durable": DURABLE})
+FLAGS_BY_NAME: Final = frozendict({"required": REQUIRED, "clear names": CLEAR_NAMES, "durable": DURABLE})
 
 
 class LogState(NamedTuple):
