@@ -130,3 +130,9 @@ def test_javascript_packages_are_locked(folder: str, lock: str) -> None:
         packages = [body for name, body in json.loads(text)["packages"].items() if name]
         assert packages
         assert all(body["integrity"].startswith("sha512-") for body in packages)
+
+
+def test_the_benchmarks_lock_has_the_packages_of_every_platform_as_npm_ci_requires() -> None:
+    packages = json.loads((ROOT / "benchmarks/package-lock.json").read_text())["packages"]
+    optional = {name for body in packages.values() for name in body.get("optionalDependencies", ())}
+    assert {f"node_modules/{name}" for name in optional} <= packages.keys()
