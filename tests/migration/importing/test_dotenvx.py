@@ -16,7 +16,7 @@ from .workshop import OTHER, SECRET
 
 pytestmark = [pytest.mark.external, pytest.mark.linux("namespaces")]
 
-_PROGRAMS = {2: "@dotenvx/dotenvx/src/cli/dotenvx.js", 3: "dotenvx-3/bin/dotenvx.cjs"}
+_PROGRAMS = {2: "dotenvx-2/src/cli/dotenvx.js", 3: "@dotenvx/dotenvx/bin/dotenvx.cjs"}
 _GUIDE = Path(__file__).parents[3] / "docs/guides/import.md"
 _APP = "console.log(JSON.stringify(['API_TOKEN', 'PORT', 'URL'].map((name) => process.env[name])))"
 _DEVELOPMENT = [SECRET, "3000", "http://localhost:3000"]

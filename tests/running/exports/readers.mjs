@@ -25,7 +25,7 @@ function nextReads(text) {
 
 const reads = {
   node: parseEnv,
-  "npm's dotenv 17": dotenv.parse,
+  "npm's dotenv 18": dotenv.parse,
   "npm's dotenv 16": formerDotenv.parse,
   next: nextReads,
   // Vite 8 and Vite 5 (vite, `loadEnv`); both bundle dotenv-expand

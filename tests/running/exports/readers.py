@@ -100,7 +100,7 @@ def _output(command: list[str], folder: str) -> str:
 
 
 PYTHON = {"python-dotenv": _python}
-FOR_NODE = {name: _of_node(name) for name in ("node", "npm's dotenv 17", "npm's dotenv 16")}
+FOR_NODE = {name: _of_node(name) for name in ("node", "npm's dotenv 18", "npm's dotenv 16")}
 OF_SHELLS = {"bash": _shell("bash"), "dash": _shell("dash"), "systemd": _systemd}
 EXPANDING = {**{name: _of_node(name) for name in ("next", "vite 8", "vite 5")}, "bun": _bun}
 READERS = {**PYTHON, **FOR_NODE, "docker compose": _compose, **OF_SHELLS, **EXPANDING}

@@ -105,7 +105,7 @@ def enter_project(user, name):
         return
     if name == "small":  # pnpm installs before it runs a script
         dotenv = PEERS / "node_modules/dotenv"
-        user.pack("dotenv", {each: (dotenv / each).read_text() for each in ("package.json", "lib/main.js")})
+        user.pack("dotenv", {each: (dotenv / each).read_text() for each in ("package.json", "dist/index.cjs")})
         package = format_package(name, dependencies={"dotenv": "file:../dotenv.tgz"}, scripts=_SCRIPTS)
         user.import_project(name, {**DOTENV_FILES, "package.json": package, "app.js": APP})
         user.collect("pnpm install --offline")

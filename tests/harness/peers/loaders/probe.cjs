@@ -6,7 +6,7 @@ const quiet = true;
 
 const loaders = {
   environment() {},
-  config: () => void require(name).config({ quiet, silent: true }),
+  config: () => void require(name).config(name === "dotenv-flow" ? { silent: true } : { quiet }),
   override: () => void require(name).config({ quiet, override: true }),
   layers: () => void require(name).config({ quiet, path: [`.env.${mode}`, ".env.local", ".env"] }),
   nested: () => void require(name).config({ quiet, path: mode === "test" ? ["test/.env.test", ".env"] : ".env" }),
