@@ -160,3 +160,10 @@ def _split_url(url: str) -> tuple[str, str, str, str]:
     assert match is not None  # every part is optional
     scheme, user, host, path = match.groups("")
     return scheme.lower(), user, host.lower().removesuffix(_DEFAULT_PORTS.get(scheme.lower(), "")), path
+
+
+def asks_by_path(settings: Sequence[GitSetting], url: str) -> bool:
+    """Whether git names the path of every repository at a URL (``credential.useHttpPath``)."""
+    matching = [setting for setting in settings if setting.key == "credential.usehttppath"]
+    values = [setting.value for setting in matching if covers_url(setting.url, url)]
+    return bool(values) and values[-1].lower() in ("true", "yes", "on", "1")
