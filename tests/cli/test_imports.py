@@ -230,7 +230,7 @@ KINDS = {
     ),
     "list": (
         ["list", "--service", SERVICE],
-        ENTRIES | SPANS | LABELS | {"system.terminal", "system.terminal.width"},
+        ENTRIES | SPANS | LABELS | {"cli.secrets.commands.list_table", "system.terminal", "system.terminal.width"},
     ),
 }
 
