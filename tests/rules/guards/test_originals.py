@@ -74,7 +74,7 @@ def test_moving_a_project_to_the_vault_fails_if_a_secret_is_added_during_the_mov
 
 
 def test_rename_keeps_a_value_that_was_stored_meanwhile(ada, monkeypatch):
-    write_targets = relocation._write_targets
+    write_targets = relocation.write_targets
 
     def write_and_interfere(session, transfers):
         write_targets(session, transfers)
@@ -82,7 +82,7 @@ def test_rename_keeps_a_value_that_was_stored_meanwhile(ada, monkeypatch):
             secrets.set(session.service, "old", "newer")
 
     ada.fw("set old", stdin="original")
-    monkeypatch.setattr(relocation, "_write_targets", write_and_interfere)
+    monkeypatch.setattr(relocation, "write_targets", write_and_interfere)
     ada.fw("rename old new", status=ConflictError.exit_status)
     assert [ada.fw("get -n old").text, ada.fw("get -n new").text] == ["newer", "original"]
 

@@ -20,35 +20,22 @@ from factorywager.cli.entries.naming import (
     resolve_for_storing,
 )
 from factorywager.cli.options import ConfirmedOptions, argument, option, optional, parse_new_name
-from factorywager.cli.project.current import team_manifest
 from factorywager.cli.results import Result
 from factorywager.cli.secrets.moving import (
     EntryLocation,
-    SourceEntry,
-    copy_leak_records,
-    copy_protection_key,
-    fit_to_store,
-    read_source_entry,
-    remove_source,
-    write_entry_copy,
 )
-from factorywager.errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError
-from factorywager.middleware.verbs.protecting import can_protect
-from factorywager.model import Ref, Secret
+from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError
+from factorywager.model import Ref
 from factorywager.model.plurals import join_with_and
-from factorywager.model.ref import describe_store, escape_text, is_reserved, looks_like_variable
+from factorywager.model.ref import describe_store, is_reserved, looks_like_variable
 from factorywager.model.reference import Reference, format_reference, is_reference, parse
-from factorywager.model.secret import is_protected
 from factorywager.model.settings import Settings
-from factorywager.operations.limits import PlannedEntry, require_within_limits
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.team.file import TeamFileIndex
 from factorywager.stores.team.profiles import find_profile
-lazy from factorywager.cli.changes.team_changes import find_outdated_copies
-lazy from factorywager.cli.secrets.protecting import plan_protection, protect_entry
-lazy from factorywager.cli.secrets.purging import count_undoable_runs
 
 from .declaring import PendingDeclaration
+from .relocation_transfers import Transfer, plan_transfer, remove_sources, write_targets
 from .renaming import (
     RenamePlan,
     describe_copies,
@@ -63,7 +50,6 @@ from .renaming import (
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from factorywager.cli.secrets.protecting import ProtectionPlan
     from factorywager.cli.session import Session
     from factorywager.project.manifest.compiled import Declaration, Manifest
 
@@ -77,21 +63,6 @@ class RelocationOptions(ConfirmedOptions):
     target: str | None = optional("TARGET", "new name, or an fw:// reference", read=parse_new_name)
     to_service: str | None = option("--to-service", "SERVICE", "destination service")
     to_store: str | None = option("--to-store", "STORE", "destination store")
-
-
-class _Transfer(NamedTuple):
-    """One entry that is about to be copied.
-
-    Attributes:
-        kept, lost: see `fit_to_store`.
-    """
-
-    old: EntryLocation
-    new: EntryLocation
-    source_entry: SourceEntry
-    kept: SourceEntry
-    lost: list[str]
-    protection_plan: ProtectionPlan | None
 
 
 class _VariableRename(NamedTuple):
@@ -149,18 +120,18 @@ def relocate_secret(
             return _rename_variable(session, options, old, new, change.rename, resources)
 
         # Read the entry, and ask about losses, before the first write.
-        transfer = _plan_transfer(session, options, old, new, resources, is_move=is_move)
+        transfer = plan_transfer(session, options, old, new, resources, is_move=is_move)
         if change.moves_variable:
             declaration = change.declaration
         else:
             declaration = _plan_declaration(session, options.target, old, new, is_move=is_move)
 
-        _write_targets(session, [transfer])
+        write_targets(session, [transfer])
         move_choices(session, [(old, new)] if is_move else ())
         if is_move:
             if change.successor:
                 follow_team_rename(session, source, change.successor, new.ref.name)
-            _remove_sources(session, [transfer])
+            remove_sources(session, [transfer])
 
     _mark_reported(session, [transfer])
     what = _describe_move(session, old, new)
@@ -183,10 +154,10 @@ def _rename_variable(
     old_variable, new_variable, plan, declaration = rename
 
     # Read every entry, and ask about losses, before the first write.
-    transfers = [_plan_transfer(session, options, *move, resources, is_move=True) for move in plan.moves]
+    transfers = [plan_transfer(session, options, *move, resources, is_move=True) for move in plan.moves]
     named, also_moved = _select_moved(transfers, old.ref, plan)
 
-    _write_targets(session, transfers)
+    write_targets(session, transfers)
     move_choices(session, plan.moves)
     record_unshared_moves(session, plan.moves)
     notes_on_new = introduce_variable(session, old_variable, (new_variable, new.ref), plan.kept, declaration)
@@ -194,11 +165,11 @@ def _rename_variable(
     # Outdated copies of the team's values do not move: under the new name, they would count as the user's own.
     for ref in plan.outdated:
         session.run(old.operations.delete(ref))
-    _remove_sources(session, also_moved)
+    remove_sources(session, also_moved)
     notes_on_old = retire_variable(session, old_variable, plan.kept)
 
     # The entry that the user has named goes last, so that the same command finishes an interrupted rename.
-    _remove_sources(session, [named])
+    remove_sources(session, [named])
     resources.close()  # this wipes the values, which the report does not need
 
     moved = [named, *also_moved]
@@ -243,7 +214,7 @@ def _plan_project_change(
     return _ProjectChange(moves_variable, declaration, successor=new_variable, rename=rename)
 
 
-def _select_moved(transfers: Sequence[_Transfer], source: Ref, plan: RenamePlan) -> tuple[_Transfer, list[_Transfer]]:
+def _select_moved(transfers: Sequence[Transfer], source: Ref, plan: RenamePlan) -> tuple[Transfer, list[Transfer]]:
     """Return the transfer of the entry that the user has named, and the others whose old entries are deleted."""
     # A script may repeat the move for each profile, so the other profiles get the new name and keep the old one.
     if plan.kept:
@@ -253,7 +224,7 @@ def _select_moved(transfers: Sequence[_Transfer], source: Ref, plan: RenamePlan)
     return named, [transfer for transfer in transfers if transfer is not named]
 
 
-def _mark_reported(session: Session, transfers: Sequence[_Transfer]) -> None:
+def _mark_reported(session: Session, transfers: Sequence[Transfer]) -> None:
     """Keep the check that follows every change from warning of these entries again."""
     reported = session.get_cached(make_reported_entries)
     for transfer in transfers:
@@ -263,8 +234,8 @@ def _mark_reported(session: Session, transfers: Sequence[_Transfer]) -> None:
 
 def _build_result(
     options: RelocationOptions,
-    named: _Transfer,
-    transfers: Sequence[_Transfer],
+    named: Transfer,
+    transfers: Sequence[Transfer],
     what: str,
     notes: Sequence[str],
     *,
@@ -294,59 +265,7 @@ def _reject_variable_of_other_folder(session: Session, source: Ref) -> None:
         )
 
 
-def _plan_transfer(
-    session: Session,
-    options: RelocationOptions,
-    old: EntryLocation,
-    new: EntryLocation,
-    resources: ExitStack,
-    *,
-    is_move: bool,
-) -> _Transfer:
-    """Read an entry, check that the target can take it, and ask before anything is lost."""
-    if session.run(old.operations.find_protected(old.ref.service, [old.ref.name])):
-        _require_protection(session, old, new)
-        session.allow_protected([old.ref])
-    source_entry = session.run(read_source_entry(old))
-    resources.callback(source_entry.wipe)
-    planned = PlannedEntry(str(new.ref), new.ref, source_entry.value)
-    session.run(require_within_limits(new.operations, [planned], _advise_target))
-    kept, lost = session.run(fit_to_store(source_entry, new.operations))
-    if is_move:
-        session.run(count_undoable_runs(session.operations, old.ref))  # raises if one of them is not finished
-    if old.operations.name != "team":
-        _warn_if_outdated(session, old.ref)
-    protection_plan = _plan_target(session, new) if source_entry.is_protected else None
-    _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
-    return _Transfer(old, new, source_entry, kept, lost, protection_plan)
-
-
-def _warn_if_outdated(session: Session, ref: Ref) -> None:
-    """Under its new name, nothing would show that the value is not the one that `run` has used."""
-    if team_manifest(session) is not None:
-        if ref in find_outdated_copies(session, [ref]):
-            session.output.warning(
-                f"your copy of {label_secret(session, ref)} is outdated; for the team's value, add `--store team`"
-            )
-
-
-def _write_targets(session: Session, transfers: Sequence[_Transfer]) -> None:
-    for old, new, source_entry, kept, _, protection_plan in transfers:
-        if session.dry_run:
-            session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
-            continue
-        if source_entry.is_protected:
-            _prepare_target(session, old, new, protection_plan)
-        session.run(write_entry_copy(kept, new))
-        session.run(copy_leak_records(old, new))
-
-
-def _remove_sources(session: Session, transfers: Sequence[_Transfer]) -> None:
-    for old, new, source_entry, *_ in transfers:
-        session.run(old.operations.delete(old.ref) if session.dry_run else remove_source(old, source_entry, new))
-
-
-def _describe_rename(rename: _VariableRename, transfers: Sequence[_Transfer], selected_store: str) -> str | None:
+def _describe_rename(rename: _VariableRename, transfers: Sequence[Transfer], selected_store: str) -> str | None:
     """Return ``None`` if only one entry has moved, in the selected store."""
     names = f"{rename.old_variable} to {rename.new_variable}"
     profiles = sorted({find_profile(transfer.old.ref.service) or DEFAULT_PROFILE for transfer in transfers})
@@ -432,10 +351,6 @@ def _is_respelling(session: Session, old: Ref, new: Ref) -> bool:
     return find_first_existing(session, list_candidates(session, format_reference(new), reading=False)) == old
 
 
-def _advise_target(*_: object) -> str:
-    return "choose another name, or a store without this limit, such as `--to-store vault`"
-
-
 def _check_target(session: Session, old: EntryLocation, new: EntryLocation, *, is_move: bool) -> None:
     """Reject the source itself, and a move to a provider that forgets its entries, as the session does for memory."""
     session.run(new.operations.exists(new.ref))  # which also gives the store its name
@@ -446,83 +361,6 @@ def _check_target(session: Session, old: EntryLocation, new: EntryLocation, *, i
             f"the {new.operations.name} store is discarded when this command exits; nothing was changed",
             hint="choose another store with --to-store",
         )
-
-
-def _require_protection(session: Session, old: EntryLocation, new: EntryLocation) -> None:
-    """Reject a target store in which a protected value would be readable."""
-    if not can_protect(new.operations.name):
-        raise old.operations.error(
-            ArgumentValueError,
-            f"the secret is protected, which the {new.operations.name} store does not support; nothing was changed",
-            old.ref,
-            hint="to store it there unprotected, first run "
-            f"`{format_entry_command(session, 'protect', old.ref, '--undo')}`",
-        )
-
-
-def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
-    """Return the plan to protect a target that exists: its versions may equal the protected value."""
-    if not session.run(new.operations.exists(new.ref)):
-        return None
-    plan = session.run(plan_protection(new.operations, new.ref))
-    return plan if plan.plaintext_values else None
-
-
-def _prepare_target(
-    session: Session, old: EntryLocation, new: EntryLocation, protection_plan: ProtectionPlan | None
-) -> None:
-    session.run(copy_protection_key(old, new))
-    if protection_plan is not None:
-        session.run(protect_entry(new.operations, protection_plan))
-
-
-def _confirm_losses(
-    session: Session,
-    options: RelocationOptions,
-    new: EntryLocation,
-    source_entry: SourceEntry,
-    lost: Sequence[str],
-    protection_plan: ProtectionPlan | None,
-) -> None:
-    """Ask before anything is lost: the target's value, or data that cannot be moved and is deleted with the source."""
-    losses = _list_target_losses(session, new, source_entry, protection_plan)
-    if lost:
-        what = " and ".join(lost)
-        if any(is_protected(version.value) for version in source_entry.previous_versions):
-            losses.append(f"{what} would be lost: a protected version moves only with a protected secret")
-        else:
-            losses.append(f"{describe_store(new.operations.name)} cannot keep {what}")
-
-    if not losses or options.yes:
-        return
-
-    # A script needs --yes even for a dry run. At a terminal, a dry run asks nothing.
-    summary = "; ".join(losses)
-    if not session.can_prompt_at_terminal:
-        raise new.operations.error(
-            ConflictError, f"{summary}; nothing was changed", hint="add --yes to continue anyway"
-        )
-    if not options.dry_run and not session.prompts.confirm(f"{summary}. Continue?"):
-        raise new.operations.error(CanceledError, "nothing was changed", new.ref)
-
-
-def _list_target_losses(
-    session: Session, new: EntryLocation, source_entry: SourceEntry, protection_plan: ProtectionPlan | None
-) -> list[str]:
-    """Return a clause for each thing that the target has now, and would lose."""
-    losses = []
-
-    # A protected source has been decrypted, so the target must be too for the comparison.
-    reader = new.operations if source_entry.is_protected else new.operations.stored()
-    existing = session.run(reader.get(new.ref))
-    if existing is not None:
-        if existing != source_entry.value:
-            losses.append(f"{escape_text(str(new))} already has a different value")
-        existing.wipe()
-
-    if protection_plan is not None and (protection_plan.version_count or protection_plan.runs):
-        losses.append(f"protecting {escape_text(str(new))} deletes its previous versions and undo data")
-    return losses
 
 
 def _plan_declaration(
