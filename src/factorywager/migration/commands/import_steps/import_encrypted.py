@@ -23,7 +23,8 @@ from factorywager.project.sops_decryption import decrypt_file
 
 from .import_jobs import run_jobs
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_current_store, describe_manifests, describe_replaced, format_run, format_summary
+from .import_report import describe_current_store, describe_manifests, describe_replaced, format_summary
+from .import_starts import format_run
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
