@@ -1,4 +1,4 @@
-"""What `export` says about values that are not the profile's, or may not reach a server's app."""
+"""What `export` says if it has no values, or values that are not the profile's or may not reach a server's app."""
 
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from factorywager.cli.session import Session
+    from factorywager.project.manifest.compiled import Manifest
     from factorywager.project.outcome import ValueOutcome
     from factorywager.project.resolver import Resolver
 
@@ -83,3 +84,10 @@ def _is_exported_by_reference(resolver: Resolver, name: str, exported: Collectio
     layout = resolver.dotenv.layout_by_variable.get(name)
     line = None if layout is None else layout.find_line(name)
     return line is not None and line.form == "reference" and line.text in exported
+
+
+def explain_empty_export(manifest: Manifest) -> str:
+    """The note for an output without variables."""
+    if manifest.declarations:
+        return "no variable has a value to export; run `fw check` to see why"
+    return "factorywager.toml declares no variables; run `fw project add NAME` to declare one"
