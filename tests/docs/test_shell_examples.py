@@ -73,6 +73,8 @@ _UNTYPED: Final = {
     "for file in ~/secrets/": "the same",
     "fw import .env.production.local": "the same",
     "git add -f .env.production": "the same",
+    "dotenvx decrypt": "needs dotenvx; tests/migration/importing/test_dotenvx.py runs these lines",
+    "fw import .env.production": "the same",
     "fw run -- direnv exec . COMMAND": "needs an .envrc; tests/migration/importing/test_outer_readers.py has one",
     "if has use_factorywager": "the same",
     "fw run -- mise exec -- COMMAND": "needs mise; tests/migration/frameworks has it",
