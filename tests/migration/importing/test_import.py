@@ -213,7 +213,7 @@ def test_import_json_lists_moved_and_remaining_variables(command: CommandLine) -
         ("MAIL_TOKEN", "--except"),
         ("PORT", "configuration"),
     ]
-    assert (document["source"], document["files"][0]["outcome"], document["starts"]) == (".env", "replaced", [])
+    assert (document["source"], document["files"][0]["outcome"]) == (".env", "replaced")
 
 
 @pytest.mark.external

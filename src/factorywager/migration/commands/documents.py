@@ -61,7 +61,6 @@ class Migrated(TypedDict):
     files: list[MigratedFile]
     entries: list[MigratedEntry]
     left: list[UnselectedValue]
-    starts: Annotated[list[str], Schema(description="always empty")]
 
 
 class RevertedPart(TypedDict):

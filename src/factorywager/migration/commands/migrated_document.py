@@ -39,7 +39,6 @@ def build_migration_document(
         "files": list(files),
         "entries": list(entries),
         "left": list(left),
-        "starts": [],
     }
     return cast("Migrated", document)
 
