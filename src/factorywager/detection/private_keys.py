@@ -18,7 +18,7 @@ _NOT_BASE64: Final = re.compile(rb"\\+[rn]|[^A-Za-z0-9+/]")  # a key in source c
 # No cipher and the type of a security key, or a cipher whose name is not `none`.
 _OPENSSH: Final = re.compile(rb"(?s)openssh-key-v1\0{4}(?:\x04none\0{3}\x04none\0{7}\x01.{8}(?P<device>sk-)|[^\x04])")
 # What follows a header: fields such as Proc-Type, then only base64 up to the footer.
-_BODY: Final = re.compile(rb"\s*+(?>[A-Za-z-]++: [^\n]*+\s*+)*+((?>[A-Za-z0-9+/=\s]|\\++[rn])*+)-----END ")
+_BODY: Final = re.compile(rb"\s*+(?:[A-Za-z-]++: [^\n]*+\s*+)*+((?:[A-Za-z0-9+/=\s]|\\++[rn])*+)-----END ")
 _PUTTY_CIPHER: Final = re.compile(rb"Encryption: aes")
 
 

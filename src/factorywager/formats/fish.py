@@ -12,9 +12,9 @@ from .found import FoundValue, ValueOrigin
 
 name = "fish"
 
-_QUOTED: Final = r"""'(?>[^'\\]|\\.)*+'|"(?>[^"\\]|\\.)*+\""""
+_QUOTED: Final = r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+\""""
 _TOKEN: Final = re.compile(
-    rf"""(?:[ \t\r]|\\\r?\n)+|#[^\n]*|(?P<end>[\n;|&])|(?P<word>(?>{_QUOTED}|\\[^\r\n]|[^ \t\r\n;|&'"\\])++)""",
+    rf"""(?:[ \t\r]|\\\r?\n)+|#[^\n]*|(?P<end>[\n;|&])|(?P<word>(?:{_QUOTED}|\\[^\r\n]|[^ \t\r\n;|&'"\\])++)""",
     re.DOTALL,
 )
 _PART: Final = re.compile(rf"{_QUOTED}|\\.|.", re.DOTALL)

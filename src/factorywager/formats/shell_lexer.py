@@ -23,7 +23,7 @@ _PLAIN: Final = re.compile(r"(?:[^ \t\r\n\\'\"`$;&|()<>~{]|\r(?!\n|\Z))+")
 
 _IN_DOUBLE: Final = r"[^\\\"`$]+"
 _IN_NESTED: Final = r"[^\\'\"`$(){}#<]+"
-_QUOTED: Final = {"'": r"'[^']*+'", "`": r"(?s)`(?>[^\\`]|\\.)*+`", "$'": r"(?s)\$'(?>[^\\']|\\.)*+'"}
+_QUOTED: Final = {"'": r"'[^']*+'", "`": r"(?s)`(?:[^\\`]|\\.)*+`", "$'": r"(?s)\$'(?:[^\\']|\\.)*+'"}
 _BRACES: Final = r"\{[^\s}]{0,200}?(?:,|\.\.)"  # they may stand for several words
 _HERE: Final = r"<<-?[ \t]*([\\'\"]?)(\w+)[^\n]*\n"
 _PARAMETER: Final = r"\$(?:[A-Za-z_][A-Za-z0-9_]*|[0-9@*#?$!-])"

@@ -38,13 +38,13 @@ _MIN_ENTROPY: Final = 2.8  # for each character; 32 random hexadecimal digits ha
 
 _PAIR: Final = re.compile(
     r"[\s;]*(?P<name>[A-Za-z_][^=;{}\"'\n]{0,99}?)\s*=\s*"
-    r"(?P<value>(?:\{(?>[^}]++|\}\})*+\}|\"(?>[^\"]++|\"\")*+\"|'(?>[^']++|'')*+')(?=\s*(?:;|\Z))|(?![\"'])[^;]*?(?=\s*(?:;|\Z)))"
+    r"(?P<value>(?:\{(?:[^}]++|\}\})*+\}|\"(?:[^\"]++|\"\")*+\"|'(?:[^']++|'')*+')(?=\s*(?:;|\Z))|(?![\"'])[^;]*?(?=\s*(?:;|\Z)))"
 )
 _CLOSING_QUOTES: Final = {"{": "}", '"': '"', "'": "'"}
 _NEEDS_NO_QUOTES: Final = re.compile(r"[^\s;=\"'{}]+(?: [^\s;=\"'{}]+)*")
 _ODBC_SIGNS: Final = re.compile(r"(?i)(?:\A|;)\s*(?:driver|dsn)\s*=|\Ajdbc:|\Asqlserver:")
 _CONNINFO: Final = re.compile(
-    r"\s*(?P<name>[A-Za-z_][A-Za-z0-9_.]{0,99})\s*=\s*(?P<value>'(?>[^'\\]|\\.)*+'(?=\s|\Z)|(?!')(?>[^\s\\]|\\.)*+)",
+    r"\s*(?P<name>[A-Za-z_][A-Za-z0-9_.]{0,99})\s*=\s*(?P<value>'(?:[^'\\]|\\.)*+'(?=\s|\Z)|(?!')(?:[^\s\\]|\\.)*+)",
     re.DOTALL,
 )
 _COMMA_PAIR: Final = re.compile(r"(?:\A|,)\s*(?P<name>[A-Za-z][A-Za-z0-9_ ]{0,99}?)\s*=\s*(?P<value>[^,]*)")

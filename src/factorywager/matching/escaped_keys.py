@@ -6,9 +6,9 @@ from typing import Final
 # A value that was copied from JSON twice, or through a shell, has more than one backslash.
 _ESCAPED_NEWLINE: Final = re.compile(rb"\\++(?:r\\++)?n")
 # OpenVPN's labels have lower case and hyphens, which RFC 7468 allows.
-PEM_LABEL: Final = rb"(?>[A-Za-z0-9 ]|-(?!-))++"
+PEM_LABEL: Final = rb"(?:[A-Za-z0-9 ]|-(?!-))++"
 _ESCAPED_BLOCK: Final = re.compile(
-    rb"-----BEGIN %b-----%b(?>[^-]|-(?!----))*+-----END %b-----" % (PEM_LABEL, _ESCAPED_NEWLINE.pattern, PEM_LABEL)
+    rb"-----BEGIN %b-----%b(?:[^-]|-(?!----))*+-----END %b-----" % (PEM_LABEL, _ESCAPED_NEWLINE.pattern, PEM_LABEL)
 )
 
 

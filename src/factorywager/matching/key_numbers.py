@@ -16,7 +16,7 @@ _OPENSSH: Final = b"openssh-key-v1\0" + b"\0\0\0\4none" * 2 + b"\0\0\0\0" + b"\0
 _CHECK_LENGTH: Final = 8  # bytes before the fields of its private key
 
 # RFC 7518, 6.2.2 and 6.3.2, and 6.4.1 for a symmetric key.
-_JWK_MEMBER: Final = re.compile(rb'"(?:d|p|q|dp|dq|qi|k)"\s*:\s*"((?>[\w-]{4})*+(?:[\w-]{2,3})?)=*"')
+_JWK_MEMBER: Final = re.compile(rb'"(?:d|p|q|dp|dq|qi|k)"\s*:\s*"((?:[\w-]{4})*+(?:[\w-]{2,3})?)=*"')
 
 _MIN_NUMBER_LENGTH: Final = 16  # bytes; no real key has a shorter one, which could occur by chance
 

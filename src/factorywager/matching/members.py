@@ -24,7 +24,7 @@ from factorywager.formats.structured.kube_manifests import decode_base64_text, m
 from . import connections
 from .tls_names import is_tls_option
 
-_BASE64: Final = re.compile(r"[A-Za-z0-9+/]{16,}+(?>\r?\n[A-Za-z0-9+/]+)*+={0,2}")
+_BASE64: Final = re.compile(r"[A-Za-z0-9+/]{16,}+(?:\r?\n[A-Za-z0-9+/]+)*+={0,2}")
 _URL: Final = r"[A-Za-z][A-Za-z0-9+.-]{1,40}://"
 _STRUCTURED_START: Final = re.compile(rf"\s*[{{\[]|-----BEGIN |{_URL}")
 
@@ -37,7 +37,7 @@ _INDENT: Final = re.compile(r"\r?\n[ \t]*")
 # Any other notation: HCL, .properties, JavaScript, PHP, XML, a line of a program.
 _ASSIGNMENT: Final = re.compile(
     r"(?P<name>[A-Za-z_][A-Za-z0-9_.-]{0,80}+)[\"'\])]{0,3}\s{0,8}(?:=>|:=|[:=,])\s{0,8}"
-    r"(?P<value>\"(?>[^\"\\\n]|\\.){1,8192}+\"|'(?>[^'\\\n]|\\.){1,8192}+'|[^\s\"'`,;<>(){}\[\]]{1,8192}+)"
+    r"(?P<value>\"(?:[^\"\\\n]|\\.){1,8192}+\"|'(?:[^'\\\n]|\\.){1,8192}+'|[^\s\"'`,;<>(){}\[\]]{1,8192}+)"
     r"|<(?P<element>[A-Za-z_][A-Za-z0-9_.:-]{0,80}+)>(?P<content>[^<>\n]{1,8192}+)</"
 )
 # An entry of `pass`: the password, then lines such as `login: bob` (passwordstore.org, "Data Organization").

@@ -35,7 +35,7 @@ _IN_KUBERNETES: Final = re.compile(r"(?:.*\.)?(?:data|stringData)\.[^.]+")
 # `localhost:5432` looks like an assignment, and `one:5432,two:5432` like a login.
 _HOST_NAME: Final = re.compile(r"(?i)(?:host|hostname|server|servername|source|addr|address|endpoint)s?\"?\Z")
 _HOST: Final = r"(?:[\w.-]++|\[[\w:.%]++\])(?::[0-9]{1,5})?"
-_HOSTS: Final = re.compile(rf"{_HOST}(?>,{_HOST})*+")
+_HOSTS: Final = re.compile(rf"{_HOST}(?:,{_HOST})*+")
 _MIN_UNNAMED_LENGTH: Final = 8  # characters of a secret that only its look shows
 
 

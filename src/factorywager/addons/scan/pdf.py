@@ -39,8 +39,8 @@ _RANGE: Final = re.compile(
 # The choice of a font, or a string; parentheses may be within others.
 _FONT_OR_STRING: Final = re.compile(
     rb"/([^\s/<>()\[\]{}%]+)\s+[-+0-9.]+\s+Tf\b"
-    rb"|/ActualText\s*(?:\((?>[^()\\]|\\.)*+\)|<[0-9A-Fa-f\s]*+>)"  # not drawn: it repeats the glyphs that follow
-    rb"|\(((?>[^()\\]|\\.|\((?>[^()\\]|\\.|\((?>[^()\\]|\\.)*+\))*+\))*+)\)|<([0-9A-Fa-f\s]*+)>",
+    rb"|/ActualText\s*(?:\((?:[^()\\]|\\.)*+\)|<[0-9A-Fa-f\s]*+>)"  # not drawn: it repeats the glyphs that follow
+    rb"|\(((?:[^()\\]|\\.|\((?:[^()\\]|\\.|\((?:[^()\\]|\\.)*+\))*+\))*+)\)|<([0-9A-Fa-f\s]*+)>",
     re.DOTALL,
 )
 _TEXT_OPERATOR: Final = re.compile(rb"[)>\]]\s*(?:T[jJ]|'|\")\s")

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from .json_text import blank_comments
 
-_TOKEN: Final = re.compile(r'"(?>[^"\\]|\\.)*+"|[][{}]|[^][{},:"\s]+')
+_TOKEN: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|[][{}]|[^][{},:"\s]+')
 _INDENT: Final = re.compile(r"[ \t]*")
 _LINE_COMMENT: Final = re.compile(r"[ \t]*//[^\r\n]*")
 _COMMENT_OR_COMMA: Final = re.compile(r"//[^\r\n]*|/\*.*?\*/|,", re.DOTALL)

@@ -10,10 +10,10 @@ lazy import json
 from factorywager.errors import CorruptError
 from factorywager.formats.document import Document
 
-_COMMENT: Final = re.compile(r'"(?>[^"\\]|\\.)*+"|//[^\r\n]*+|/\*.*?\*/', re.DOTALL)
-_TRAILING_COMMA: Final = re.compile(r'"(?>[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)
+_COMMENT: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|//[^\r\n]*+|/\*.*?\*/', re.DOTALL)
+_TRAILING_COMMA: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)
 # Matches text without comments and trailing commas, in a tenth of the time that removing them takes.
-_STRICT_JSON: Final = re.compile(r'(?>[^"/,]++|"(?>[^"\\]++|\\.)*+"|,(?!\s*+[}\]]))*+')
+_STRICT_JSON: Final = re.compile(r'(?:[^"/,]++|"(?:[^"\\]++|\\.)*+"|,(?!\s*+[}\]]))*+')
 _NO_BREAK: Final = re.compile(r"[^\r\n]")
 
 _HINT: Final = "fix the line and try again"

@@ -16,7 +16,7 @@ from .toml_writing import format_toml_header, format_toml_key, format_toml_value
 
 _AFTER_LAST_ITEM: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\r\n]*)?(?=\r?\n)")  # if its line ends there
 _SEPARATOR: Final = re.compile(r"[ \t]*,[ \t]*")
-_COMMA_ON_LATER_LINE: Final = re.compile(r"\A((?>\s|#.*)*+),")
+_COMMA_ON_LATER_LINE: Final = re.compile(r"\A((?:\s|#.*)*+),")
 _NEWLINES: Final = ("\n", "\r\n")
 _CANNOT_EDIT: Final = "cannot edit the file automatically because of the way it is formatted"
 

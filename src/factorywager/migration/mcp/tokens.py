@@ -322,7 +322,7 @@ def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
 
     for number, (line, code) in enumerate(zip(config.text.split("\n"), plain.split("\n"), strict=True), 1):
         if config.is_toml:
-            comment = re.sub(r"""\A(?>"(?>[^"\\]|\\.)*+"|'[^']*+'|[^#])*+""", "", line)
+            comment = re.sub(r"""\A(?:"(?:[^"\\]|\\.)*+"|'[^']*+'|[^#])*+""", "", line)
         else:
             comment = "" if line == code else "".join(a if a != b else " " for a, b in zip(line, code, strict=True))
 

@@ -13,7 +13,7 @@ _STANDARD_NAME: Final = r"(?:docker-)?compose(?:[.-][\w.-]+)?\.ya?ml"
 _CI_FILE: Final = r"\.(?:gitlab-ci|woodpecker|drone)\b"  # these have `services` or `include` too
 
 # Compose's services are a mapping. Those of Render, DigitalOcean and Travis are a list.
-_SERVICES: Final = r"(?m)^services:(?!(?>\s|#.*)*+[-\[]).*+(?>\n(?>[ \t\r#].*+)?$)*+"
+_SERVICES: Final = r"(?m)^services:(?!(?:\s|#.*)*+[-\[]).*+(?:\n(?>[ \t\r#].*+)?$)*+"
 # Symfony and many apps configure `services` too, but without the keys of a container.
 _CONTAINER_KEY: Final = (
     r"[\s{,](?:image|build|volumes|env_file|environment|ports|extends|depends_on|deploy|labels|entrypoint|<<):"
@@ -21,7 +21,7 @@ _CONTAINER_KEY: Final = (
     r"|(?m:^[ \t]+command:)"
 )
 # Jekyll and Dart have `include` too, but not for a list of YAML files.
-_INCLUDE: Final = r"(?m)^include:(?>\s|#.*)*+[-\[]\s*(?:path:|env_file:|project_directory:|\S*(?:\.ya?ml|://|\$))"
+_INCLUDE: Final = r"(?m)^include:(?:\s|#.*)*+[-\[]\s*(?:path:|env_file:|project_directory:|\S*(?:\.ya?ml|://|\$))"
 
 
 def has_compose_name(path: str) -> bool:

@@ -19,7 +19,7 @@ _LINK: Final = re.compile(r"\$\{(?:self|file\((?P<file>[\w./-]+\.(?:ya?ml|json))
 _MAX_STEPS: Final = 50  # keys and links in one lookup, because links can form a cycle
 # In a configuration that is code: the provider's `environment`, whose values may have one level of braces.
 _PROVIDER_ENVIRONMENT: Final = re.compile(
-    r"(?s)\bprovider: *\{(?:(?!\bfunctions\b).){0,5000}?\benvironment: *\{((?>[^{}]|\{[^{}]*\})*+)\}"
+    r"(?s)\bprovider: *\{(?:(?!\bfunctions\b).){0,5000}?\benvironment: *\{((?:[^{}]|\{[^{}]*\})*+)\}"
 )
 
 

@@ -25,7 +25,7 @@ _PROFILE_PATTERN: Final = r"(?:.*[/\\])?\.env\.(?!local\Z)([a-z][a-z0-9_-]*)(?:\
 # the copy that an editor or a person has left, such as .env.bak, .env.local~, .env.production.old and .env copy
 _COPY_PATTERN: Final = (
     r"(?i).*(?:~|#|[ ._-](?:bak|bk|bkp|backup|old|orig|save|saved|copy|tmp|temp|sw[a-p]|rej|dpkg-\w+|\d+|\(\d+\)))"
-    r"(?>[ ._-]?\d+)*+|.* (?:copy|\(\d+\))\.\w+"
+    r"(?:[ ._-]?\d+)*+|.* (?:copy|\(\d+\))\.\w+"
 )
 
 

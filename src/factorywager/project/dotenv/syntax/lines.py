@@ -38,7 +38,7 @@ _SHADOWED_ENTRY: Final = ".base"
 _LINE: Final = re.compile(
     r"(?:^|(?<=\r))[ \t]*(?P<line>(?P<hash>#[ \t]*)?(?P<export>export[ \t]+)?(?P<name>[A-Za-z_][A-Za-z0-9_]*)"
     r"[ \t]*(?:=|:[ \t])[ \t]*(?P<value>(?(hash)fw://[^\s'\"#]+|"
-    r"(?:(?P<quoted>'[^']*'|'(?>\\.|[^'\\])*+'|\"(?>\\.|[^\"\\])*+\"|`[^`]*`)(?!;?+[ \t]*+[^#\r\n])|[^\r\n]*))))",
+    r"(?:(?P<quoted>'[^']*'|'(?:\\.|[^'\\])*+'|\"(?:\\.|[^\"\\])*+\"|`[^`]*`)(?!;?+[ \t]*+[^#\r\n])|[^\r\n]*))))",
     re.MULTILINE | re.DOTALL,
 )
 _SINGLE_QUOTED: Final = "__QUOTED"  # in a yielding line's variable, so that the literal gets its quotes back

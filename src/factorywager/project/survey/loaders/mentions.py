@@ -30,7 +30,7 @@ _MAX_STATEMENT_LINES: Final = 40  # lines
 _DOTENV: Final = re.compile(rb"\.env(?<!process\.env)(?![a-z])")
 _WORD: Final = re.compile(r"[\w@.*/${}#%~-]+")
 _COMMENT: Final = re.compile(r"^[\s@]*(?:#|//|;|::|<!--|(?i:rem)\s).*|\s(?:#+|//)\s.*")
-_LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?>(?<=,) \S++)*+\s*")
+_LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?:(?<=,) \S++)*+\s*")
 _USES_FW: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w/.-]|://)")
 RUNS_COMMAND: Final = re.compile(
     r"(?i)exec\w*[(.]|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) (?!=)| --\w[\w-]+[ =]"

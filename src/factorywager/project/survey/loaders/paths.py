@@ -9,7 +9,7 @@ from typing import Final
 from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.survey.files import Survey, join_paths
 
-_STRING: Final = re.compile(r"""(["'`])((?>\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")
+_STRING: Final = re.compile(r"""(["'`])((?:\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")
 _PLACEHOLDER: Final = re.compile(r"[$#]?\{[^{}]*\}|\$\w+|%[sv]")
 _PLAIN_PATH: Final = re.compile(r"[\w@.*/-]+")
 _NON_DOTENV_PATH: Final = re.compile(r"[\w./-]*(?:\w\.\w+|\.\w+env)")
