@@ -16,6 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from enum import StrEnum
 from functools import partial
+from itertools import batched
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import ConflictError, PlatformError, StoreError
@@ -389,7 +390,7 @@ def _group_writes(operations: Operations, steps: Sequence[MigrationStep]) -> Flo
     if isinstance(store, RevisesMany):
         return [batch for batch in (new, overwriting) if batch]
 
-    new_batches = [new[start : start + _BATCH_SIZE] for start in range(0, len(new), _BATCH_SIZE)]
+    new_batches = [list(batch) for batch in batched(new, _BATCH_SIZE, strict=False)]
     return new_batches + [[step] for step in overwriting]
 
 

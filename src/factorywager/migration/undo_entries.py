@@ -16,6 +16,7 @@ Terms:
 
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
+from itertools import batched
 from typing import Literal, NamedTuple
 
 from factorywager.errors import AccessDeniedError, warn
@@ -327,8 +328,7 @@ def undo_entries(
     names_to_remove = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
     batch_size = max(len(names_to_remove), 1) if is_one_file else _BATCH_SIZE
     undeleted: list[str] = []
-    for start in range(0, len(names_to_remove), batch_size):
-        batch = names_to_remove[start : start + batch_size]
+    for batch in batched(names_to_remove, batch_size, strict=False):
         undeleted += yield from _delete_entries(context, service, batch)
         for _ in batch:
             done += 1

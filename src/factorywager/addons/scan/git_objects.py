@@ -6,6 +6,7 @@
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import batched
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import CorruptError
@@ -263,8 +264,8 @@ def trace_commits(
     """
     wanted = sorted({finding.target.blob for finding in findings if finding.target.blob})
     history: dict[str, list[AddedObject]] = {}
-    for start in range(0, len(wanted), _OBJECTS_PER_LOG):
-        finds = [f"--find-object={name}" for name in wanted[start : start + _OBJECTS_PER_LOG]]
+    for batch in batched(wanted, _OBJECTS_PER_LOG, strict=False):
+        finds = [f"--find-object={name}" for name in batch]
         printed = yield from output("log", *commits, *_LOG, *finds, stdin=stdin)
         for change in parse_additions(printed.decode("utf-8", "surrogateescape").split("\n")):
             history.setdefault(change.name, []).append(change)

@@ -1,7 +1,7 @@
 """`PlanExecutor`: makes the changes of a plan in batches, and records what is in sync after each."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from itertools import groupby
+from itertools import batched, groupby
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
@@ -145,7 +145,7 @@ class PlanExecutor:
             changes = list(group)
             is_one_file = yield from self._target(changes[0]).is_one_file()
             yield from self._source(changes[0]).read_ahead([change.name for change in changes])
-            batches = [changes] if is_one_file else _split(changes)
+            batches = [changes] if is_one_file else batched(changes, _BATCH_SIZE, strict=False)
             for planned in batches:
                 failed |= _find_orphaned(planned, failed)
                 batch = [change for change in planned if change.name not in failed]
@@ -223,7 +223,7 @@ class PlanExecutor:
         failure = None
 
         try:
-            for batch in _split(changes):  # each has a timeout of its own
+            for batch in batched(changes, _BATCH_SIZE, strict=False):  # each has a timeout of its own
                 fetched, failure = yield from self._try_each(batch, self._fetch)
                 for change in batch:
                     if isinstance(outcome := fetched.get(change.name), FactoryWagerError):
@@ -314,10 +314,6 @@ def _find_orphaned(
 ) -> dict[str, FactoryWagerError]:
     """An old name stays if the new one could not be written."""
     return {change.name: failed[change.renamed or ""] for change in changes if change.renamed in failed}
-
-
-def _split(changes: Sequence[EntryChange]) -> list[Sequence[EntryChange]]:
-    return [changes[start : start + _BATCH_SIZE] for start in range(0, len(changes), _BATCH_SIZE)]
 
 
 def make_synced_state(here: SideState, there: SideState) -> SyncedState | None:

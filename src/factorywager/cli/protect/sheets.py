@@ -13,6 +13,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from datetime import date
 from functools import cache
+from itertools import batched
 from typing import Any, Final, NamedTuple
 
 from factorywager.errors import ArgumentValueError, AuthenticationError, UnavailableError
@@ -225,7 +226,7 @@ def format_sheets(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
 def format_words(sheet: Sheet) -> list[str]:
     """Return the rows of a sheet's numbered words."""
     words = [f"{number:2} {word:<10}" for number, word in enumerate(sheet.words, 1)]
-    return ["   ".join(words[start : start + COLUMNS]).rstrip() for start in range(0, len(words), COLUMNS)]
+    return ["   ".join(row).rstrip() for row in batched(words, COLUMNS, strict=False)]
 
 
 def _format_sheet(key: PrivateKey, sheet: Sheet, count: int) -> str:

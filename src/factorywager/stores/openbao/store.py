@@ -8,6 +8,7 @@ import builtins
 import json
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
+from itertools import batched
 from typing import Any, Final
 
 from factorywager.errors import NotFoundError, StoreError
@@ -116,8 +117,8 @@ class OpenBaoStore(OpenBaoEngine):
         parts, wanted = (("data",), {"delete"}) if deletes else (("data", "metadata"), {"create", "update"})
         mount = self._session.access.location.mount
         denied = []
-        for start in range(0, len(names), _PAGE):
-            encoded = {name: encode_path(Ref(service, name)) for name in names[start : start + _PAGE]}
+        for page in batched(names, _PAGE, strict=False):
+            encoded = {name: encode_path(Ref(service, name)) for name in page}
             paths = {f"{mount}/{part}/{path}": name for name, path in encoded.items() for part in parts}
             body = json.dumps({"paths": list(paths)}).encode()
             response = yield from self._session.request("POST", "sys/capabilities-self", terms, body)

@@ -7,6 +7,7 @@ import os
 from _weakref import ref
 from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Sequence
+from itertools import batched
 from typing import TYPE_CHECKING, ClassVar
 
 from factorywager.errors import PlatformError, UnavailableError
@@ -103,8 +104,8 @@ class KeyringConnection:
             arrived: see `BusCall`.
         """
         replies: list[IncomingMessage] = []
-        for start in range(0, len(calls), _CALLS_AT_ONCE):
-            replies += yield BusCall(self.bus, calls[start : start + _CALLS_AT_ONCE], deadline, arrived=arrived)
+        for batch in batched(calls, _CALLS_AT_ONCE, strict=False):
+            replies += yield BusCall(self.bus, batch, deadline, arrived=arrived)
         return replies
 
     def cache_path(self, ref: Ref, path: str, since: int) -> None:

@@ -1,6 +1,7 @@
 """Find the keyring items that hold a secret, choose among duplicates, and read their values."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import batched
 from typing import TYPE_CHECKING
 lazy import datetime
 
@@ -250,10 +251,7 @@ def fetch_ciphertexts(
 
     A call that fails as a whole, because one item is gone (KWallet) or locked (KeePassXC), adds none.
     """
-    calls = [
-        api.get_secrets(paths[start : start + MAX_SECRETS_PER_CALL], connection.session)
-        for start in range(0, len(paths), MAX_SECRETS_PER_CALL)
-    ]
+    calls = [api.get_secrets(batch, connection.session) for batch in batched(paths, MAX_SECRETS_PER_CALL, strict=False)]
     encrypted: dict[str, api.EncryptedValue] = {}
     for reply in (yield from connection.request_all(calls, deadline)):
         try:

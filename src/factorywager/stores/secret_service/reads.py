@@ -6,6 +6,7 @@ already been sent: that reply may predate a change that the second reader knows 
 """
 
 import threading
+from itertools import batched
 from typing import TYPE_CHECKING, Any
 lazy import asyncio
 
@@ -122,8 +123,8 @@ class ReadBatcher:
     def _send_batches(self, loop: asyncio.AbstractEventLoop) -> None:
         waiting, self._waiting = list(self._waiting.items()), {}
         # Each call by itself, so that the values of one are decrypted while the daemon works on the next.
-        for start in range(0, len(waiting), MAX_SECRETS_PER_CALL):
-            call = _BatchCall(self, loop, dict(waiting[start : start + MAX_SECRETS_PER_CALL]), self._until)
+        for batch in batched(waiting, MAX_SECRETS_PER_CALL, strict=False):
+            call = _BatchCall(self, loop, dict(batch), self._until)
             if call.bus.can_send(1):
                 call.send()
             else:
@@ -138,10 +139,7 @@ class ReadBatcher:
         paths = list(batch)
         if len(paths) == 1:
             return [api.get_secret(paths[0], self._session)]
-        return [
-            api.get_secrets(paths[start : start + MAX_SECRETS_PER_CALL], self._session)
-            for start in range(0, len(paths), MAX_SECRETS_PER_CALL)
-        ]
+        return [api.get_secrets(batch, self._session) for batch in batched(paths, MAX_SECRETS_PER_CALL, strict=False)]
 
     def _settle(self, batch: dict[str, PendingRead], replies: list[IncomingMessage]) -> None:
         encrypted: dict[str, api.EncryptedValue] = {}

@@ -3,6 +3,7 @@
 import json
 import re
 from functools import partial
+from itertools import batched
 from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.errors import ArgumentValueError, ConflictError
@@ -76,8 +77,7 @@ class Cloudflare(Host):
             )
         # `secret put` would strip trailing whitespace, and deploy once for each secret.
         texts = [(name, None if value is None else value.decode()) for name, value in changes.items()]
-        for start in range(0, len(texts), self._BATCH):
-            batch = dict(texts[start : start + self._BATCH])
+        for batch in map(dict, batched(texts, self._BATCH, strict=False)):
             yield Call(list(batch), ["secret", "bulk", *self.arguments], json.dumps(batch).encode())
 
 
