@@ -65,7 +65,7 @@ def _keyring() -> None:
 WITHOUT: dict[str, Callable[[], None]] = {
     "none": lambda: None,
     "network": _entering(
-        "call = it.call; it.call = lambda name, at, *more: 0 if at == int(sys.argv[2]) else call(name, at, *more)"
+        "setns = it.os.setns; it.os.setns = lambda namespace: namespace == int(sys.argv[2]) or setns(namespace)"
     ),
     "view": _view,
     "covers": _covers,

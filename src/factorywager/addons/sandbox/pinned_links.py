@@ -6,9 +6,6 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
-from .untrusted import O_PATH
-
-_NEW_MOUNTS: Final = 0x20000  # CLONE_NEWNS (linux/sched.h)
 _BIND, _REMOUNT = 0x1000, 0x20  # linux/mount.h
 # Read-only, nosuid and nodev. Bubblewrap would otherwise remount it by its path, which leads to the link's target.
 _RESTRICTED: Final = 0x7
@@ -22,13 +19,16 @@ def pin_links(paths: Sequence[str]) -> None:
     if sys.platform != "linux":
         raise NotImplementedError
 
+    try:
+        os.unshare(os.CLONE_NEWNS)
+    except OSError as error:
+        raise OSError(error.errno, f"cannot create a mount namespace: {error.strerror}") from None
+
     libc = ctypes.CDLL(None, use_errno=True)
-    if libc.unshare(_NEW_MOUNTS):
-        raise OSError(number := ctypes.get_errno(), f"cannot create a mount namespace: {os.strerror(number)}")
     for path in paths:
         kept = os.statvfs(os.path.dirname(path)).f_flag & os.ST_NOEXEC  # a user namespace cannot clear it
         for flags in (_BIND, _BIND | _REMOUNT | _RESTRICTED | kept):
-            descriptor = os.open(path, O_PATH | os.O_NOFOLLOW)
+            descriptor = os.open(path, os.O_PATH | os.O_NOFOLLOW)
             link = f"/proc/self/fd/{descriptor}".encode()
             if libc.mount(link, link, None, ctypes.c_ulong(flags), None):
                 raise OSError(number := ctypes.get_errno(), f"cannot protect {path}: {os.strerror(number)}")

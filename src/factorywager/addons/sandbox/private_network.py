@@ -26,7 +26,6 @@ CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); "
     "from factorywager.addons.sandbox.private_network import enter; enter()"
 )
-_NAMESPACES: Final = 0x10000000 | 0x40000000  # CLONE_NEWUSER, CLONE_NEWNET (linux/sched.h)
 _GET_FLAGS, _SET_FLAGS, _UP = 0x8913, 0x8914, 0x1  # SIOCGIFFLAGS, SIOCSIFFLAGS, IFF_UP (netdevice(7))
 _SET_DUMPABLE: Final = 4  # linux/prctl.h
 
@@ -53,7 +52,7 @@ class PrivateNetwork:
     link: socket.socket
 
     def __init__(self, trial: Sequence[str]) -> None:
-        if sys.platform == "win32":
+        if sys.platform != "linux":
             raise NotImplementedError
         import fcntl  # noqa: F401, PLC0415 - the child must import nothing: a lost thread may hold the lock
 
@@ -115,15 +114,17 @@ class PrivateNetwork:
 
 def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
     """Make the network, in a process of its own, which then becomes the trial."""
-    if sys.platform == "win32":
+    if sys.platform != "linux":
         raise NotImplementedError
     import fcntl  # noqa: PLC0415 - not on Windows
 
     try:
         user, group = os.geteuid(), os.getegid()
         call("prctl", _SET_DUMPABLE, 1, 0, 0, 0)  # or the files below would be root's (proc(5)); no value is here yet
-        if call("unshare", _NAMESPACES) != 0:
-            raise PermissionError("user namespaces are not available")
+        try:
+            os.unshare(os.CLONE_NEWUSER | os.CLONE_NEWNET)
+        except OSError:
+            raise PermissionError("user namespaces are not available") from None
         for name, text in (("setgroups", "deny"), ("uid_map", f"{user} {user} 1"), ("gid_map", f"{group} {group} 1")):
             with open(f"/proc/self/{name}", "w", encoding="ascii") as file:
                 file.write(text)
@@ -152,9 +153,11 @@ def enter() -> NoReturn:
     links, words = words[: int(count)], words[int(count) :]
     end = words.index("--")
     try:
-        for namespace in (user, network):
-            if call("setns", int(namespace), 0) != 0:
-                raise NotStartedError("cannot enter the sandbox's network namespace", NOT_EXECUTABLE)
+        try:
+            os.setns(int(user))
+            os.setns(int(network))
+        except OSError:
+            raise NotStartedError("cannot enter the sandbox's network namespace", NOT_EXECUTABLE) from None
         if links:
             pin_links(links)
         drop_inherited_state(link_user_keyring=False)

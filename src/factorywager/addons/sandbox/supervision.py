@@ -14,7 +14,6 @@ from typing import Final, NoReturn
 lazy import _socket  # `socket` takes 5 ms to import
 
 from factorywager.system.launch import NOT_EXECUTABLE, NotStartedError, Program
-from factorywager.system.libc import call
 from factorywager.system.supervision.child import (
     FORWARDED_SIGNALS,
     ExecStatusPipe,
@@ -210,6 +209,8 @@ def _differ(first: str, second: str) -> bool:
 
 
 def _join(namespaces: Sequence[int]) -> None:
-    for descriptor in namespaces:
-        if call("setns", descriptor, 0) != 0:
-            raise PermissionError(1, "the kernel did not allow joining its namespaces")
+    try:
+        for descriptor in namespaces:
+            os.setns(descriptor)
+    except OSError as error:
+        raise OSError(error.errno, "the kernel did not allow joining its namespaces") from None

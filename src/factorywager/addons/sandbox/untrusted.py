@@ -12,7 +12,6 @@ from typing import Final
 
 ASIDE_SUFFIX: Final = ".sandbox"  # the suffix of a file that was renamed to get it out of the way
 MAX_FILE_BYTES: Final = 64 << 20  # bytes of a file that is read
-O_PATH: Final[int] = getattr(os, "O_PATH", 0o10000000)  # asm-generic/fcntl.h; other systems import this module too
 
 
 @contextmanager
@@ -24,7 +23,7 @@ def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]
     *parents, name = path.split("/")
     directory = _open_real_directory("/".join(parents))
     if directory is None:
-        directory = os.open("/", O_PATH)
+        directory = os.open("/", os.O_PATH)
     else:
         parents = []
 
@@ -33,7 +32,8 @@ def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]
             if create:
                 with suppress(FileExistsError):
                     os.mkdir(component, dir_fd=directory)
-            above, directory = directory, os.open(component, O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
+            above = directory
+            directory = os.open(component, os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=above)
             os.close(above)
         yield directory, name
     finally:
@@ -45,7 +45,7 @@ def _open_real_directory(path: str) -> int | None:
     if sys.platform != "linux":
         raise NotImplementedError
     try:
-        directory = os.open(path, O_PATH | os.O_DIRECTORY)  # O_PATH has no effect on what a link leads to
+        directory = os.open(path, os.O_PATH | os.O_DIRECTORY)  # O_PATH has no effect on what a link leads to
     except OSError:
         return None
     with suppress(OSError):
