@@ -301,10 +301,6 @@ class Manifest:
         """Whether this project has a variable's entries itself, and does not share those of a project above."""
         return self._find_home(variable) == len(self.document["services"]) - 1
 
-    def is_declared_own(self, variable: str) -> bool:
-        """Whether a declaration has ``own = true``."""
-        return bool(self.document["secrets"].get(variable, {}).get("own"))
-
     def is_above_home(self, variable: str, service: str) -> bool:
         """Whether a service is that of a project above the one that has declared a variable as its own."""
         return service in self._add_profiles(self.document["services"][: self._find_home(variable)])
