@@ -213,7 +213,6 @@ sys.modules["last"] = Last(cached.get)
 
 @pytest.mark.parametrize("action", ["open(os.devnull)", "yield request"])
 def test_finalizer_at_exit_gets_an_error_if_it_needs_a_file_or_a_program(tmp_path: Path, action: str) -> None:
-    """Python 3.11 would wait forever for the thread that reads the program's errors."""
     program = f"""{_AT_THE_END}
 import os
 from factorywager.flow import Deadline, blocking
@@ -276,7 +275,7 @@ print(secrets.get_many(SERVICE))
 
 @pytest.fixture
 def no_threads(monkeypatch: pytest.MonkeyPatch) -> Callable[[], None]:
-    """From its call on, no thread can be started, as beyond RLIMIT_NPROC and, since 3.12, in `atexit` functions."""
+    """From its call on, no thread can be started, as beyond RLIMIT_NPROC."""
 
     def refuse(self: threading.Thread) -> None:
         raise RuntimeError("can't start new thread")

@@ -76,8 +76,7 @@ def written(tmp_path: Path) -> list[str]:
         ended = subprocess.run([sys.executable, program, argument], capture_output=True, text=True, timeout=60)
         assert ended.returncode == 1
         assert ended.stdout == ""
-        text = re.sub(r"\n +[~^]+(?=\n)", "", ended.stderr)  # Python 3.13 underlines not all that it writes itself
-        found.append(re.sub("0x[0-9a-f]+", "0x", text))
+        found.append(re.sub("0x[0-9a-f]+", "0x", ended.stderr))
     return found
 
 

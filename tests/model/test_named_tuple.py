@@ -109,7 +109,7 @@ def test_named_tuple_supports_twelve_fields() -> None:
 
 
 def test_replace_rejects_an_unknown_field() -> None:
-    with pytest.raises(TypeError, match="z"):  # a ValueError before Python 3.13
+    with pytest.raises(TypeError, match="z"):
         Ours(1)._replace(z=3)  # type: ignore[call-arg]
 
 

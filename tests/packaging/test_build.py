@@ -54,7 +54,6 @@ def test_wheel_built_from_the_sdist_keeps_the_original_commit_and_repository_lin
     """The sdist is unpacked and patched in another repository, as a distribution's packager would do."""
     commit = commit_all(copy_project(tmp_path / "clone"))
     with tarfile.open(_build(tmp_path / "clone", "sdist", FACTORYWAGER_BUILD_REPOSITORY=REPOSITORY)) as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         archive.extractall(tmp_path / "unpacked")
     (source,) = (tmp_path / "unpacked").iterdir()
     commit_all(source)

@@ -190,7 +190,7 @@ class ChildProcess:
         if sys.platform == "linux":
             import fcntl  # noqa: PLC0415 - not on Windows
 
-            with suppress(OSError, AttributeError):  # beyond the user's limit, or a Python without the constant
+            with suppress(OSError):  # beyond the user's limit
                 return fcntl.fcntl(self._output.fileno(), fcntl.F_SETPIPE_SZ, size)
         return 0
 

@@ -173,7 +173,7 @@ def test_the_library_and_the_command_line_share_an_entry(machine: Machine, tmp_p
 
 
 def test_set_overwrites_an_existing_secret_with_a_non_ascii_value(machine: Machine) -> None:
-    """The previous version goes into a vault, which once did not open on Windows with Python 3.12 or later."""
+    """The previous version goes into a vault, which must open on Windows too."""
     shell = machine("ada")
     for value in ("made-up-first", "Paßwort-für-€"):
         assert shell.type("fw set token --yes", [Question("Value for token: ", value)]).status == 0

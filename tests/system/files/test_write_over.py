@@ -20,7 +20,7 @@ def test_write_atomically_accepts_a_file_name_without_a_directory(
 
 
 @pytest.mark.external
-@pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="needs a Python that has os.O_TMPFILE")
+@pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="only Linux has O_TMPFILE")
 def test_write_atomically_creates_no_directory_entry_until_the_content_is_synced(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -9,7 +9,7 @@ from typing import Final
 
 from .sandbox_network.netlink import list_device_addresses
 
-# `ipaddress.is_global` differs between Python versions, and accepts multicast.
+# `ipaddress.is_global` accepts multicast, and Azure's host agent.
 _LOCAL: Final = tuple(
     ip_network(cidr)
     for cidr in (

@@ -309,8 +309,8 @@ def read_key_file(path: str) -> LockedBuffer | None:
 
 
 def _identity(file_stat: os.stat_result) -> FileIdentity:
-    # A program cannot set ctime, and a reused inode has a new one.  On Windows since Python 3.12, st_ctime is the
-    # change time from `fstat` but the creation time from `lstat`, so the two cannot be compared.
+    # A program cannot set ctime, and a reused inode has a new one.  On Windows, st_ctime is the change time
+    # from `fstat` but the creation time from `lstat`, so the two cannot be compared.
     changed = file_stat.st_mtime_ns if os.name == "nt" else file_stat.st_ctime_ns
     return file_stat.st_dev, file_stat.st_ino, changed, file_stat.st_size
 

@@ -77,7 +77,7 @@ def _enlarge_pipe(pipe: int) -> None:
     """Have a pipe hold more than 64 KiB, so that its two sides wait for each other less often (fcntl(2))."""
     if sys.platform != "linux":
         return
-    with suppress(OSError, AttributeError):  # it is no pipe
+    with suppress(OSError):  # it is no pipe
         if fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) < _PIPE_SIZE:
             fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_SIZE)
 

@@ -135,7 +135,7 @@ def _find_base() -> str | None:
 def _delete_folder(path: str, seconds: float) -> bool:
     deadline = time.monotonic() + seconds
     while True:
-        rmtree(path, onerror=lambda _call, failed, _error: _discard_file(failed))
+        rmtree(path, onexc=lambda _call, failed, _error: _discard_file(failed))
         if not os.path.lexists(path):
             return True
         if time.monotonic() >= deadline:
