@@ -24,6 +24,9 @@ if TYPE_CHECKING:
 SCHEME: Final = "fw://"
 MAX_REFERENCE_LENGTH: Final = 4096  # bytes; a longer value is not taken for a reference
 
+# Another tool's stand-in for a secret. It is here because each read checks for it, and must not import `detection`.
+DOTENVX_CIPHERTEXT: Final = b"DOTENV-CIPHERTEXT-"  # starts a value that dotenvx 3 has encrypted
+
 _RESERVED: Final = {"?": "%3F", "#": "%23", "@": "%40"}
 _SYNTAX_HINT: Final = (
     f"use the form {SCHEME}[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER], with each part percent-encoded"

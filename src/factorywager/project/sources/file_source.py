@@ -7,13 +7,14 @@ from factorywager.errors import CorruptError, FactoryWagerError, LockedError, No
 from factorywager.flow import Deadline, Flow, Work
 from factorywager.model import Secret
 from factorywager.model.paths import identify_path
+from factorywager.model.reference import DOTENVX_CIPHERTEXT
 from factorywager.project.location import is_within
 from factorywager.project.manifest.compiled import Declaration
 lazy from factorywager.detection.indirect_values import describe_indirect_value
 lazy from factorywager.formats.recognition import detect_format
 lazy from factorywager.system.files.reading import FileKind, read_user_file
 
-from .source import DOTENVX_CIPHERTEXT, NO_FILE, SourceAnswer
+from .source import NO_FILE, SourceAnswer
 lazy from .age_files import AGE_HEADERS, decrypt_age_file
 
 _MAX_BYTES: Final = 1 << 24  # bytes

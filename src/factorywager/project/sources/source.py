@@ -20,8 +20,6 @@ ONLY_WEAKER: Final = "has only another profile's value"
 
 RENAME_RECORDS: Final = ("team-copies", "renamed")  # the folder of `team.renamed_values`
 
-DOTENVX_CIPHERTEXT: Final = b"DOTENV-CIPHERTEXT-"  # starts a value that dotenvx 3 has encrypted
-
 NO_VALUE = "has no value"
 NO_FILE = "does not exist"
 _NOT_SET = "is not set"
