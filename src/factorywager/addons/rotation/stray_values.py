@@ -175,7 +175,7 @@ class StrayValues:
             if difference.is_outdated:
                 advice.pop(difference.pair.own, None)
             elif difference.pair.own in advice:
-                pull = copies.format_copy_command(difference.pair, to_team=False)
+                pull = copies.advice.format_copy_command(difference.pair, to_team=False)
                 advice[difference.pair.own] = f"{subject}; to use the team's, run {pull}"
 
         # The copy of an undeclared secret is outdated if only the team's value has changed.

@@ -187,9 +187,9 @@ class TeamCopyUpdater:
                 ahead = session.run(copies.find_ahead(pairs))
                 for pair in pairs:
                     self.personal.add(pair.own)
-                    push = copies.format_copy_command(pair, to_team=True, is_ahead=pair in ahead)
+                    push = copies.advice.format_copy_command(pair, to_team=True, is_ahead=pair in ahead)
                     advice = obstacles.get(pair) or f"to share it, run {push}"
-                    session.output.warning(f"{copies.label_pair(pair)} was imported for you only; {advice}")
+                    session.output.warning(f"{copies.advice.label_pair(pair)} was imported for you only; {advice}")
 
     def _record_elsewhere(self, service: str, refs: Iterable[Ref]) -> None:
         """Record the copies that a command has written in another profile or app, so that they can become outdated."""
@@ -309,17 +309,19 @@ class TeamCopyUpdater:
         if session.intent.runs("team_replaced"):
             for pair in session.run(copies.find_replaced(written)):
                 forget_copy(copies.own.name, pair.own)  # it is no change of the user's, but an outdated copy
-                problems[pair] = copies.describe_replaced(pair)
+                problems[pair] = copies.advice.describe_replaced(pair)
         if not session.intent.runs("team_values"):
             return
 
-        problems |= {pair: copies.describe_exposed(pair) for pair in session.run(copies.find_exposed(written))}
+        problems |= {pair: copies.advice.describe_exposed(pair) for pair in session.run(copies.find_exposed(written))}
         team_errors = {pair: errors[pair.team] for pair in pairs if pair.team in errors}
         problems |= session.run(copies.describe_unreadable(team_errors))
         self._warn_of_copies(pairs, problems, in_team=False)
 
     def _format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
-        return self.copies.format_delete_command(pair, in_team=in_team, is_exact=may_change_meaning(self._session))
+        return self.copies.advice.format_delete_command(
+            pair, in_team=in_team, is_exact=may_change_meaning(self._session)
+        )
 
     def _warn_of_copies(
         self, pairs: Mapping[EntryPair, bool], problems: Mapping[EntryPair, str], *, in_team: bool
@@ -339,7 +341,7 @@ class TeamCopyUpdater:
 
         has = "would keep" if session.dry_run else "still has"
         for pair, is_deleted in pairs.items():
-            place = describe_own_store(copies.own.name) if in_team else copies.name_file(pair)
+            place = describe_own_store(copies.own.name) if in_team else copies.advice.name_file(pair)
             if pair in obstacles:
                 text = f"{place} keeps its value of {pair.name}: {obstacles[pair]}"
             elif pair in problems:
@@ -348,7 +350,7 @@ class TeamCopyUpdater:
                 command = self._format_delete_command(pair, in_team=not in_team)
                 text = f"{place} {has} {pair.name}, so `fw run` will still use it; to delete it there, run {command}"
             else:
-                command = copies.format_copy_command(
+                command = copies.advice.format_copy_command(
                     pair, to_team=not in_team, is_ahead=pair in ahead, is_protected=pair in protected
                 )
                 text = f"{place} {has} a different value of {pair.name}; to replace it, run {command}"

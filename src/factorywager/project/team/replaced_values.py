@@ -212,7 +212,7 @@ class ReplacedValues:
         if pair is None:
             source = "your shell" if place.kind == "env" else place.description
             return f"{advice}; update or remove it in {source}"
-        return f"{advice}; {self._copies.advise_pull(pair)}"
+        return f"{advice}; {self._copies.advice.advise_pull(pair)}"
 
     @cached_property
     def _team_branch(self) -> Branch | None:

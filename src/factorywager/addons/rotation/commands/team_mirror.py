@@ -14,7 +14,6 @@ from factorywager.cli.terminal.progress import track_steps
 from factorywager.errors import CanceledError, ConflictError, FactoryWagerError
 from factorywager.model import Ref, Secret
 from factorywager.model.operation import Verb
-from factorywager.model.ref import describe_own_store
 from factorywager.model.settings import Settings
 from factorywager.project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from factorywager.project.team.file import TeamFileIndex, list_team_entries
@@ -149,9 +148,9 @@ class TeamMirror:
             return
         reported.add((copies.own.name, pair.own))
         is_protected = pair in (yield from copies.find_protected([pair]))
-        pull = copies.format_copy_command(pair, to_team=False, is_protected=is_protected)
+        pull = copies.advice.format_copy_command(pair, to_team=False, is_protected=is_protected)
         self._session.output.warning(
-            f"your own value of {copies.label_pair(pair)} in {describe_own_store(copies.own.name)} was not replaced, "
+            f"your own value of {copies.advice.describe_own(pair)} was not replaced, "
             f"so your app and your hosts still get it; to use the team's new value, run {pull}"
         )
 
