@@ -29,7 +29,8 @@ AREAS = {
         files="""project/dotenv/delivery/delivery project/dotenv/delivery/member_variables project/dotenv/resolving
             project/dotenv/delivery/folders project/dotenv/delivery/members project/dotenv/delivery/arrivals
             project/dotenv/delivery/routing project/dotenv/delivery/other_profiles project/dotenv/delivery/stale
-            project/dotenv/delivery/references project/dotenv/delivery/preloading""",
+            project/dotenv/delivery/references project/dotenv/delivery/preloading
+            project/dotenv/delivery/started_command""",
         folders="project migration running rules",
     ),
     "import": Area(

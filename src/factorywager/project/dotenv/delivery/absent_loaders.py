@@ -12,29 +12,29 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.dotenv.syntax.loaders import DotenvLoader
 
-    from .routing import VariableRouter
+    from .started_command import StartedCommand
 
 _NPM_SCRIPT: Final = "npm_lifecycle_script"
 
 
-def drop_absent_loaders(layout: DotenvLayout, request: DeliveryRequest, router: VariableRouter) -> None:
+def drop_absent_loaders(layout: DotenvLayout, request: DeliveryRequest, command: StartedCommand) -> None:
     """Take those loaders out of a layout, so that the program gets its values as without them."""
     # An export or the library stands in for the loader, and has to read the lines as it does.
     if request.is_trial or not (request.argv or request.is_hook):
         return
-    absent = [loader for loader in layout.loaders if loader.signs and _is_absent(layout, loader, request, router)]
+    absent = [loader for loader in layout.loaders if loader.signs and _is_absent(layout, loader, request, command)]
     if absent:
         layout.drop_loaders(absent)
 
 
-def _is_absent(layout: DotenvLayout, loader: DotenvLoader, request: DeliveryRequest, router: VariableRouter) -> bool:
+def _is_absent(layout: DotenvLayout, loader: DotenvLoader, request: DeliveryRequest, command: StartedCommand) -> bool:
     if loader.is_wrapper:
         # The caller, or a script that no search finds, may be the one that starts it.
-        if _has_run(layout, loader) or any(sign in router.command_text for sign in loader.signs):
+        if _has_run(layout, loader) or any(sign in command.text for sign in loader.signs):
             return False
         if request.is_for_run and _is_left_out(layout, loader, request):
             return True
-        if any(sign in router.started_code for sign in loader.signs):
+        if any(sign in command.started_code for sign in loader.signs):
             return False
     if is_sign_nearby(layout.nearby, layout.search_root, loader.signs):
         return False

@@ -34,12 +34,14 @@ def withhold_from_app_tests(
         if path in decided or app == root or os.path.isfile(os.path.join(app, "factorywager.toml")):
             continue
         file = reader.read_file(path)
-        if file is None or not router.may_start_app(app, root) or any(layout.may_override(file) for layout in layouts):
+        if file is None or not router.command.may_start_app(app, root):
+            continue
+        if any(layout.may_override(file) for layout in layouts):
             continue
 
         for name in plain.keys() & file.lines.keys():
             if name in request.requested or request.environment.get(name) == plain[name]:
                 continue
             del plain[name]
-            if not router.starts_only_app(app, root):
+            if not router.command.starts_only_app(app, root):
                 request.warn(describe_withheld(name, path, "; for another app, run `fw run` in its folder"))

@@ -26,7 +26,7 @@ def report_cut_value(
     Raises:
         ConflictError: the command is dotenv-cli, which would do so.
     """
-    if keeps_dollar(layout, name, value) or router.is_tooling:
+    if keeps_dollar(layout, name, value) or router.command.is_tooling:
         return
     is_escaped = needs_escapes(layout, name) and not layout.is_overridden_by_entry(name)
     expands_all = name in layout.table.variables and any(loader.expands_environment for loader in layout.loaders)
@@ -52,5 +52,5 @@ def report_cut_value(
 
 def _list_loadable_files(layout: DotenvLayout, router: VariableRouter, name: str) -> list[DotenvFile]:
     """Return the files with a line for a variable that the command may load."""
-    files = [file for file in layout.find_other_files(name, None) if router.may_load(layout, file)]
-    return [file for file in files if file.mode != TEST or TEST in router.modes]
+    files = [file for file in layout.find_other_files(name, None) if router.command.may_load(layout, file)]
+    return [file for file in files if file.mode != TEST or TEST in router.command.modes]

@@ -54,7 +54,7 @@ def deliver(
         request = adapt_request(resolver, request)
     router = router or open_router(resolver, request)
     for layout in resolver.dotenv.layouts:
-        drop_absent_loaders(layout, request, router)
+        drop_absent_loaders(layout, request, router.command)
     required = relax_requirements(resolver, request, outcomes, router)
     (require or resolver.require)(required)
 
@@ -101,7 +101,7 @@ def _list_entries(root: Resolver, request: DeliveryRequest) -> Iterator[Ref]:
             if resolver is not root:
                 yield from resolver.list_entries(filter(request.may_deliver, layout.table.variables))
             for file in layout.imported:
-                if file.mode is not None and router.is_loaded(layout, file):
+                if file.mode is not None and router.command.is_loaded(layout, file):
                     mode_resolver = resolver.open_directory(layout.table.directory, file.mode)
                     yield from mode_resolver.list_entries(filter(request.may_deliver, file.lines))
 
@@ -135,7 +135,9 @@ def relax_requirements(
 
 
 def _has_fallback(resolver: Resolver, router: VariableRouter, name: str, outcome: ValueOutcome) -> bool:
-    return not resolver.dotenv.is_settled(outcome) and resolver.dotenv.find_fallback(name, router.is_loaded) is not None
+    if resolver.dotenv.is_settled(outcome):
+        return False
+    return resolver.dotenv.find_fallback(name, router.command.is_loaded) is not None
 
 
 def _is_unused(resolver: Resolver, outcome: ValueOutcome) -> bool:

@@ -96,7 +96,7 @@ class FolderDelivery:
         yield from self._report_hidden_values(resolver, layout)
 
         for file in layout.imported if files is None else files:
-            if self.router.may_load(layout, file):
+            if self.router.command.may_load(layout, file):
                 yield from self._deliver_file(resolver, layout, file, known_values, plain)
                 continue
             # The program gets no secret of this file. If it loads the file after all, the references yield nothing.
@@ -186,7 +186,7 @@ class FolderDelivery:
         """Whether a deployment goes without a file such as ``.env.development``, which nothing shows it to load."""
         if not resolver.manifest.has_selected_profile:
             return False
-        return is_deploying(resolver) and not self.router.is_loaded(layout, file)
+        return is_deploying(resolver) and not self.router.command.is_loaded(layout, file)
 
     def _read_own_references(
         self,
@@ -223,7 +223,7 @@ class FolderDelivery:
         """Return the values for the references of a file such as ``.env.production``, whose profile is not selected."""
         # A member's plain variable may yet be dropped, because another app has a different value.
         certain_plain = plain if resolver is self._resolver else {}
-        other = OtherProfileFile(self._request, self.router, layout, file, certain_plain, known_values)
+        other = OtherProfileFile(self._request, self.router.command, layout, file, certain_plain, known_values)
         withheld = [name for name in file.lines if other.is_withheld(name)]
         plain.update((yield from self._read_mode_comments(resolver, layout, file, withheld)))
 
@@ -246,7 +246,7 @@ class FolderDelivery:
         comments = [line for line in _list_comments(file) if line.name not in withheld]
         if not comments:
             return {}
-        if not self.router.is_loaded(layout, file) and not self._builds_with(resolver, file):
+        if not self.router.command.is_loaded(layout, file) and not self._builds_with(resolver, file):
             return {}
 
         lines_to_read = []
@@ -260,7 +260,7 @@ class FolderDelivery:
 
     def _builds_with(self, resolver: Resolver, file: DotenvFile) -> bool:
         """Whether the command is only a build that loads this file. Beside Django, Vite has comments there."""
-        if resolver.manifest.has_selected_profile or not self.router.is_used_by_build(file):
+        if resolver.manifest.has_selected_profile or not self.router.command.is_used_by_build(file):
             return False
         return starts_only_build(self._request.argv, get_current_directory())
 
@@ -284,7 +284,7 @@ class FolderDelivery:
     def warn_if_files_missing(self, layout: DotenvLayout) -> None:
         """See `routing_messages.warn_if_files_missing`. A quick check spares most runs the full one."""
         if len(layout.imported) < len(layout.table.files):
-            warn_if_files_missing(layout, self._request, self.router.environment)
+            warn_if_files_missing(layout, self._request, self.router.command.environment)
 
     def _warn_of_op_references(self, layout: DotenvLayout, plain: Collection[str]) -> None:
         for file in layout.imported:
@@ -299,7 +299,7 @@ class FolderDelivery:
             return
         may_start = may_start_scripts(self._request.argv)
         for file in files:
-            if reader := explain_misreading(layout, file, self.router.command_text, may_start_scripts=may_start):
+            if reader := explain_misreading(layout, file, self.router.command.text, may_start_scripts=may_start):
                 yield from restore_for_reader(layout, file, reader, self._request.warn_and_continue)
 
 

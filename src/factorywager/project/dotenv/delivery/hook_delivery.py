@@ -144,7 +144,7 @@ class _StartHookFolders(FolderDelivery):
             base_line = layout.find_base_line(line.name)
             if base_line is not None and base_line.text != line.text:
                 return True
-        return self.router.is_loaded(layout, file)
+        return self.router.command.is_loaded(layout, file)
 
 
 def _list_secret_names(layout: DotenvLayout) -> set[str]:

@@ -13,16 +13,16 @@ from factorywager.project.survey.scripts.modes import TEST, normalize_modes
 if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 
-    from .routing import VariableRouter
+    from .started_command import StartedCommand
 
 _DEVELOPMENT: Final = "development"
 _LOCAL_MODES: Final = frozenset({_DEVELOPMENT, TEST, "local", "default"})  # "default" is the default profile
 _SECRET_PARTS: Final = ("secret", "secrets")  # .env.secret is a part of the configuration, and no environment
 
 
-def list_stronger_files(layout: DotenvLayout, router: VariableRouter) -> list[DotenvFile]:
+def list_stronger_files(layout: DotenvLayout, command: StartedCommand) -> list[DotenvFile]:
     """Return the files whose lines win over those of the imported base files, the strongest first."""
-    files = _list_mode_files(layout, router)
+    files = _list_mode_files(layout, command)
     local = _find_local_file(layout)
     if local is not None:
         files.append(local)
@@ -44,29 +44,29 @@ def list_weaker_files(layout: DotenvLayout) -> list[DotenvFile]:
     return [file] if file is not None and not file.is_local and layout.may_read_values(file) else []
 
 
-def is_loaded_by_python(layout: DotenvLayout, file: DotenvFile, router: VariableRouter) -> bool:
+def is_loaded_by_python(layout: DotenvLayout, file: DotenvFile, command: StartedCommand) -> bool:
     """Whether this program reads a file. Beside a Python loader, one such as Vite's says nothing about that."""
-    if not router.is_loaded(layout, file):
+    if not command.is_loaded(layout, file):
         return False
     if file.mode is None or is_for(file, TEST) or file in layout.imported or file in layout.selected:
         return True
     if not (_has_python_loader(layout) and any(loader.modes for loader in layout.loaders)):
         return True
     name = os.path.basename(file.path)
-    return layout.is_listed(file) or router.is_named_by_caller(name) or layout.is_named_in_code(file)
+    return layout.is_listed(file) or command.is_named_by_caller(name) or layout.is_named_in_code(file)
 
 
 def _has_python_loader(layout: DotenvLayout) -> bool:
     return any(loader.runtime == PYTHON for loader in layout.loaders)
 
 
-def _list_mode_files(layout: DotenvLayout, router: VariableRouter) -> list[DotenvFile]:
+def _list_mode_files(layout: DotenvLayout, command: StartedCommand) -> list[DotenvFile]:
     candidates = _list_unselected_mode_files(layout)
     if not candidates:
         return []
 
-    files = [file for file in candidates if _is_in_mode(file, router) and is_loaded_by_python(layout, file, router)]
-    is_local_start = not layout.selected and router.modes <= _LOCAL_MODES
+    files = [file for file in candidates if _is_in_mode(file, command) and is_loaded_by_python(layout, file, command)]
+    is_local_start = not layout.selected and command.modes <= _LOCAL_MODES
     if is_local_start:
         files += _list_default_files(layout, candidates, chosen=files)
     return sorted(files, key=lambda file: (not is_for(file, TEST), not file.is_local))
@@ -120,9 +120,9 @@ def is_for(file: DotenvFile, mode: str) -> bool:
     return file.mode is not None and mode in normalize_modes([file.mode])
 
 
-def _is_in_mode(file: DotenvFile, router: VariableRouter) -> bool:
+def _is_in_mode(file: DotenvFile, command: StartedCommand) -> bool:
     """Whether the mode chooses a file. One that the caller only names may be meant for something else."""
-    return any(is_for(file, mode) for mode in router.modes)
+    return any(is_for(file, mode) for mode in command.modes)
 
 
 def _was_loaded(layout: DotenvLayout, file: DotenvFile) -> bool:

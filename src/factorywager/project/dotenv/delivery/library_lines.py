@@ -49,7 +49,7 @@ class LibraryLines:
         for layout in resolver.dotenv.layouts:
             for file in list_weaker_files(layout):
                 self._add_file(layout, file, is_weak=True)
-            for file in reversed(list_stronger_files(layout, router)):
+            for file in reversed(list_stronger_files(layout, router.command)):
                 self._add_file(layout, file, is_weak=False)
         self._add_built_lines()
 

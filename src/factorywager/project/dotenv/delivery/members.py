@@ -76,7 +76,7 @@ class MemberDelivery:
         for member in self._resolver.open_members():
             with closing(member):
                 layout = find_app_layout(member) or _make_empty_layout(member)
-                drop_absent_loaders(layout, request, self._folders.router)
+                drop_absent_loaders(layout, request, self._folders.router.command)
                 member_variables.record_files(member, layout)
                 member_variables.record_test_files(member, layout)
                 if request.is_hook and not request.is_trial and not member.is_allowed():
@@ -91,7 +91,8 @@ class MemberDelivery:
 
         # An export or the library may stand in for the app's loader.
         if request.is_for_run and not request.is_trial:
-            for folder, names in find_unimported_owners(self._resolver, shared_values, self._folders.router).items():
+            owners = find_unimported_owners(self._resolver, shared_values, self._folders.router.command)
+            for folder, names in owners.items():
                 member_variables.record_unimported(folder, names)
 
         self.services |= member_variables.merge_into(plain)
@@ -144,7 +145,8 @@ class MemberDelivery:
             return "warn"
         if not is_deploying(member):
             return "warn"
-        may_start = is_needed or self._folders.router.may_start_app(member.project.directory, member.project.root)
+        command = self._folders.router.command
+        may_start = is_needed or command.may_start_app(member.project.directory, member.project.root)
         return "raise" if may_start else "ignore"
 
     def _read_unimported_member(self, member: Resolver) -> Flow[dict[str, str]]:
@@ -230,7 +232,7 @@ class MemberDelivery:
         if not member.manifest.has_selected_profile or not request.with_settings:
             return
         self.own_names.update(layout.table.variables)
-        if not self._folders.router.may_start_app(layout.table.directory, self._resolver.project.directory):
+        if not self._folders.router.command.may_start_app(layout.table.directory, self._resolver.project.directory):
             return
         settings = self._choose_profile_settings(member, layout, values)
         has_node = any(loader.runtime == NODE for loader in layout.loaders)

@@ -69,7 +69,7 @@ class ProfileDelivery:
         self._skipped = skipped
         self._callers = request.environment if request.callers_first else request.kept
         self._dropped: dict[str, str] = {}
-        self.overrides = ProfileOverrides(request, router)
+        self.overrides = ProfileOverrides(request, router.command)
 
     def deliver_member(self, member: MemberProfile) -> Flow[None]:
         """Serve a member, whose settings are no plain variables, because all other apps would get those too."""
@@ -130,7 +130,7 @@ class ProfileDelivery:
         has_env_file = any(loader.is_env_file for loader in layout.loaders)
         if not self._request.is_for_run or not (has_env_file or layout.nearby.read_yaml_files()):
             return False
-        return (has_env_file or not starts_only_app(self._request.argv)) and not self._router.is_tooling
+        return (has_env_file or not starts_only_app(self._request.argv)) and not self._router.command.is_tooling
 
     @cached_property
     def _turbo(self) -> TurboConfig | None:
@@ -174,7 +174,8 @@ class ProfileDelivery:
         root = self._resolver.project.directory
         if not self._request.is_for_run or self._request.is_trial:
             return False
-        return folder in (self._router.list_started_apps(root) or list_started_packages(self._request.argv, root))
+        started = self._router.command.list_started_apps(root) or list_started_packages(self._request.argv, root)
+        return folder in started
 
     def _report(
         self,
@@ -189,7 +190,7 @@ class ProfileDelivery:
         names = [name for name in _list_names(layout) if request.may_deliver(name) and name not in self._skipped]
         if request.callers_first:
             names = [name for name in names if name not in request.environment]
-        report = UndeliveredReport(self._resolver, layout, request, self._router, delivered, served)
+        report = UndeliveredReport(self._resolver, layout, request, self._router.command, delivered, served)
         report.report(names, obstacle, is_member=is_member)
 
 

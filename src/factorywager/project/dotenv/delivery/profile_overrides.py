@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.dotenv.syntax.loaders import DotenvLoader
 
-    from .routing import VariableRouter
+    from .started_command import StartedCommand
 
 type ServedNames = dict[str, set[str]]  # by a loader's name, the variables for which it yields the profile's value
 
@@ -49,9 +49,9 @@ class ProfileOverrides:
         preloaded: the loaders that need Node's preload for this.
     """
 
-    def __init__(self, request: DeliveryRequest, router: VariableRouter) -> None:
+    def __init__(self, request: DeliveryRequest, command: StartedCommand) -> None:
         self._request = request
-        self._router = router
+        self._command = command
         self._preferred: dict[str, dict[str, str]] = {}
         self._for_containers: Sequence[ContainerValues] = ()
         self.variables: dict[str, str] = {}
@@ -88,7 +88,7 @@ class ProfileOverrides:
         self, layout: DotenvLayout, file: DotenvFile, values: Mapping[str, str], is_out_of_reach: bool
     ) -> Flow[set[str]]:
         """Have a file's lines yield these values where they can, and return the variables of those that do."""
-        names = select_yieldable(layout, file, values, self._router.command_text, is_out_of_reach=is_out_of_reach)
+        names = select_yieldable(layout, file, values, self._command.text, is_out_of_reach=is_out_of_reach)
         filled = set((yield from self._make_yield(layout, file, names)))
         for current in layout.base_files:  # as it is after the edit
             variables = current.yielding if current.path == file.path else {}
@@ -143,7 +143,7 @@ class ProfileOverrides:
             return served
 
         if any(loader.is_make for loader in layout.loaders):
-            overrides = MakeOverrides(layout, self._router)
+            overrides = MakeOverrides(layout, self._command)
             overrides.add_profile(values)
             self.variables |= overrides.build_variables(self._request.environment, self.variables)
             served["make"] = set(overrides.names)
@@ -168,7 +168,7 @@ class ProfileOverrides:
         wanted = [*self._for_containers, ContainerValues(paths, list(layout.table.variables), carriers)]
         environment = {**self._request.environment, **self.variables, **dict.fromkeys(carriers.values(), "")}
 
-        step = self._router.compose_step
+        step = self._command.compose_step
         is_typed = step is not None and not step.calls
         if not (self._change_command(wanted, environment) if is_typed else self._add_shims(wanted)):
             return False
@@ -178,9 +178,9 @@ class ProfileOverrides:
         return is_typed or self._is_shim_enough(layout)
 
     def _change_command(self, wanted: Sequence[ContainerValues], environment: Mapping[str, str]) -> bool:
-        assert self._router.compose_step is not None
+        assert self._command.compose_step is not None
         try:
-            self.argv = add_override(self._request.argv, self._router.compose_step.words, wanted, environment)
+            self.argv = add_override(self._request.argv, self._command.compose_step.words, wanted, environment)
         except UncertainError:
             return False
         return True
@@ -189,7 +189,7 @@ class ProfileOverrides:
         """Whether no script may go around ``PATH``. A dry run also warns in place of the shim itself."""
         if self._request.is_dry_run and has_unreadable_file(layout):
             return False
-        return not any(map(may_bypass_path, [*layout.nearby.scripts.values(), self._router.command_text]))
+        return not any(map(may_bypass_path, [*layout.nearby.scripts.values(), self._command.text]))
 
     def _add_shims(self, wanted: Sequence[ContainerValues]) -> bool:
         """Stand in for `docker` below the command. An agent's sandbox lacks the folder."""

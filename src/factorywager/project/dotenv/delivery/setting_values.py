@@ -32,7 +32,7 @@ def choose_settings(
         if name in caller_variables or is_restricted(name):
             continue
         is_composes = request.is_for_run and name not in request.requested and is_left_to_compose(layout, name)
-        if is_composes and not router.reads_variable(name):
+        if is_composes and not router.command.reads_variable(name):
             continue
         if name in request.requested or (
             router.allows_setting(layout, name) and not is_left_to_loader(layout, name, caller_variables, secrets)

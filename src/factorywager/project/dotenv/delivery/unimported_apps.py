@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.resolver import Resolver
 
-    from .routing import VariableRouter
+    from .started_command import StartedCommand
 
 
-def find_unimported_owners(root: Resolver, values: Mapping[str, str], router: VariableRouter) -> dict[str, list[str]]:
+def find_unimported_owners(root: Resolver, values: Mapping[str, str], command: StartedCommand) -> dict[str, list[str]]:
     """Return, by an app's folder, those of the root's plain variables that would replace a value of the app's."""
     owners: dict[str, list[str]] = {}
     for name, value in values.items():
@@ -27,17 +27,17 @@ def find_unimported_owners(root: Resolver, values: Mapping[str, str], router: Va
         if layout is None or layout.loaders or layout.is_set_by_profile(name):
             continue
         for file in layout.find_rivals(name, layout.find_primary_file(name)):
-            has_own_value = _is_unimported_app_s(root, layout, file, router) and _has_other_value(
+            has_own_value = _is_unimported_app_s(root, layout, file, command) and _has_other_value(
                 layout, file, name, value
             )
-            if has_own_value and _can_go_without(name, file, router.argv):
+            if has_own_value and _can_go_without(name, file, command.argv):
                 owners.setdefault(os.path.dirname(file.path), []).append(name)
     return owners
 
 
-def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile, router: VariableRouter) -> bool:
+def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile, command: StartedCommand) -> bool:
     folder = os.path.dirname(file.path)
-    if not _is_chosen(layout, file, router) or file in layout.imported or layout.may_override(file):
+    if not _is_chosen(layout, file, command) or file in layout.imported or layout.may_override(file):
         return False
     directory = root.project.directory
     if not is_within(folder, directory) or has_manifest(folder):
@@ -45,11 +45,11 @@ def _is_unimported_app_s(root: Resolver, layout: DotenvLayout, file: DotenvFile,
     return find_app(folder, directory) == folder
 
 
-def _is_chosen(layout: DotenvLayout, file: DotenvFile, router: VariableRouter) -> bool:
+def _is_chosen(layout: DotenvLayout, file: DotenvFile, command: StartedCommand) -> bool:
     """Whether an app's loader would choose a file for this command. The router has decided on those of tests."""
     if file.mode is None:
         return os.path.basename(file.path) in USUAL_NAMES
-    return file.mode == "development" or router.is_used_by_build(file)
+    return file.mode == "development" or command.is_used_by_build(file)
 
 
 def _can_go_without(name: str, file: DotenvFile, argv: Sequence[str]) -> bool:

@@ -71,7 +71,7 @@ def _describe_mode_files(
         if name in settled:
             continue
         rivals = layout.find_other_files(name, layout.find_base_file(name))
-        files = [file for file in rivals if file.mode is not None and router.is_loaded(layout, file)]
+        files = [file for file in rivals if file.mode is not None and router.command.is_loaded(layout, file)]
         if files and not any(map(layout.is_named_in_code, files)):
             advice = "load that file after load(), for example with load_dotenv()"
             yield _describe_line(name, format_path(files[0].path), "no value", advice)
