@@ -123,10 +123,19 @@ def find_defaults(path: str, directory: str, text: str) -> set[str]:
         return _collect_names(_IN_SCRIPT, text) | list_defaults(text)
     if not path.endswith(CODE_SUFFIXES):
         return _collect_names(_IN_SCRIPT, text)
+    return _find_defaults_in_code(path, directory, text)
+
+
+def _find_defaults_in_code(path: str, directory: str, text: str) -> set[str]:
     patterns = list(_IN_CODE)
-    patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
+    if is_test_path(path, directory):
+        patterns.append(_READ_WITH_FALLBACK)
+
+    # The names may be the rows of a table, which the code applies to the environment.
     is_assigned_in_loop = _is_test_setup(path, directory) and re.search(_ASSIGNS_ANY, text)
-    patterns += [_ROW] if is_assigned_in_loop or re.search(_APPLIES_TABLE, text) else []
+    if is_assigned_in_loop or re.search(_APPLIES_TABLE, text):
+        patterns.append(_ROW)
+
     assigned = {name for name, offset in _find_names(_ASSIGNS, text) if _is_conditional(name, text, offset)}
     return _collect_names(patterns, text) | assigned
 

@@ -154,6 +154,16 @@ class ProfileDelivery:
         if self._turbo is None:
             return None
         dropped = self._list_dropped(settings)
+        self._restore_dropped(layout, settings, dropped)
+
+        missed = []
+        if TURBO in layout.table.loaders:
+            missed = [name for name in dropped if not _arrives(layout, name, served, dropped, ())]
+        missed = [name for name in missed if drops(self._turbo, name, layout.table.directory)]
+        return Obstacle(missed, f"Turborepo drops it; add it to `globalEnv` in {format_path(self._turbo.path)}", True)
+
+    def _restore_dropped(self, layout: DotenvLayout, settings: Mapping[str, str], dropped: Collection[str]) -> None:
+        """Have the preload give a Node task these settings back."""
         # No task reads a file without that loader, so none had the secrets in its lines.
         passed = [name for name in dropped if TURBO in layout.table.loaders or not _has_secret(layout, name)]
         self._dropped |= {name: settings[name] for name in passed if self._request.may_deliver(name)}
@@ -161,14 +171,6 @@ class ProfileDelivery:
             self.overrides.preloaded.add(LOADERS["dotenv"])
         if self._dropped or self.overrides.carriers:
             self.overrides.variables[DROPPED_VARIABLE] = encode_dropped(self._dropped, self.overrides.carriers)
-
-        missed = [
-            name
-            for name in dropped
-            if TURBO in layout.table.loaders and not _arrives(layout, name, served, dropped, ())
-        ]
-        missed = [name for name in missed if drops(self._turbo, name, layout.table.directory)]
-        return Obstacle(missed, f"Turborepo drops it; add it to `globalEnv` in {format_path(self._turbo.path)}", True)
 
     def _evidently_starts(self, folder: str) -> bool:
         root = self._resolver.project.directory
