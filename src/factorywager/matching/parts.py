@@ -165,15 +165,21 @@ def _is_secret(member: FoundValue) -> bool:
     text = member.value.strip()
     if text.lower() in _KEYWORD_VALUES:
         return False
+
     name_verdict = classify_name(member.label or member.key, text)
-    if member.secret is not None and not (
-        member.secret and name_verdict is False and _IN_KUBERNETES.fullmatch(member.key)
-    ):
-        return member.secret
+    if member.secret is not None:
+        # A Kubernetes Secret marks all of its data as secret, so there a harmless name still counts.
+        is_overruled = member.secret and name_verdict is False and _IN_KUBERNETES.fullmatch(member.key)
+        if not is_overruled:
+            return member.secret
     if name_verdict:
         return not is_short_number_or_path(text) and describe_indirect_value(text) is None
+
     if len(text) < _MIN_UNNAMED_LENGTH:
         return False
-    return identify_token(text) is not None or (
-        name_verdict is None and (looks_like_key(text) or classify_value(text) >= Appearance.PASSWORD)
-    )
+    # A known kind of token is a secret under any name.
+    if identify_token(text) is not None:
+        return True
+    if name_verdict is False:
+        return False
+    return looks_like_key(text) or classify_value(text) >= Appearance.PASSWORD

@@ -21,15 +21,13 @@ def find_older_changes(
     changes: Sequence[EntryChange], sides: Sequence[SyncSide], project: Project | None
 ) -> Flow[dict[str, str]]:
     """Return the advice for each entry that is not in sync, and about which a newer checkout knows more."""
-    advice_by_name: dict[str, str] = {}
     unsynced = [change.name for change in changes if change.held or change.action is not SyncAction.NONE]
 
     # The team file is in git, so an older checkout has older values.
+    advice_by_name: dict[str, str] = {}
     for side in sides:
         if side.store == STORE:
-            names_by_ref = {side.ref(name): name for name in unsynced}
-            older = yield from find_older_entries(side.operations, names_by_ref)
-            advice_by_name |= {names_by_ref[ref]: advice for ref, advice in older.items()}
+            advice_by_name |= yield from _find_older_values(side, unsynced)
 
     # The user's store is the same on every branch, so a secret that only a newer branch declares looks removed here.
     deletions = [change.name for change in changes if _may_delete(change) and change.name not in advice_by_name]
@@ -37,6 +35,13 @@ def find_older_changes(
         yield from warn_of_unchecked_branches(project, deletions)
         advice_by_name |= find_newer_declarations(project, deletions)
     return advice_by_name
+
+
+def _find_older_values(side: SyncSide, names: Sequence[str]) -> Flow[dict[str, str]]:
+    """Like `find_older_entries`, by the names that a sync uses."""
+    names_by_ref = {side.ref(name): name for name in names}
+    older = yield from find_older_entries(side.operations, names_by_ref)
+    return {names_by_ref[ref]: advice for ref, advice in older.items()}
 
 
 def hold_older(changes: Sequence[EntryChange], older: Mapping[str, str], consent: SyncConsent) -> list[EntryChange]:

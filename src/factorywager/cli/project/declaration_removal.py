@@ -107,9 +107,9 @@ def _read_manifests(session: Session, variable: str) -> list[ManifestFile]:
     own_files = [file for file in files if is_within(file.path, project.directory)]
     other_files = [file for file in files if file not in own_files]
 
-    if not any(_declares(file, variable) for file in other_files):
+    if not _is_declared_in(other_files, variable):
         return files
-    if not any(_declares(file, variable) for file in own_files):
+    if not _is_declared_in(own_files, variable):
         return files
 
     # Both declare the name. They mean two variables only if the app has its own entries for it.
@@ -117,6 +117,10 @@ def _read_manifests(session: Session, variable: str) -> list[ManifestFile]:
     if is_app and project.manifest.is_home_of(variable):
         return own_files
     return files
+
+
+def _is_declared_in(files: Sequence[ManifestFile], variable: str) -> bool:
+    return any(_declares(file, variable) for file in files)
 
 
 def _declares(file: ManifestFile, variable: str) -> bool:

@@ -25,14 +25,23 @@ def load_netrc(registries: Registries) -> None:
         entries = netrc.netrc(path)
     except netrc.NetrcParseError, ValueError:
         raise CorruptError(f"{path} is not a valid netrc file", hint="fix the file, then try again") from None
+
     lines = []
     for host in sorted({server.host for server in registries.servers}):
         if host in entries.hosts:
-            servers = [server for server in registries.servers if server.host == host]
             user, _, password = entries.hosts[host]
-            user = registries.add_literal(user, *servers) if len(user) >= TOKEN_LENGTH else user or '""'
-            lines.append(f"machine {host} login {user} password {registries.add_login(password, *servers) or 'x'}\n")
+            lines.append(_replace_netrc_login(registries, host, user, password))
     registries.home_files[".netrc"] = "".join(lines)
+
+
+def _replace_netrc_login(registries: Registries, host: str, user: str, password: str) -> str:
+    """Return a host's line for the command's ``.netrc``, with a placeholder for each secret."""
+    servers = [server for server in registries.servers if server.host == host]
+    if len(user) >= TOKEN_LENGTH:  # it may be a token
+        user = registries.add_literal(user, *servers)
+    placeholder = registries.add_login(password, *servers)
+    login = user or '""'
+    return f"machine {host} login {login} password {placeholder or 'x'}\n"
 
 
 def load_git_logins(registries: Registries, servers: set[RegistryServer]) -> None:

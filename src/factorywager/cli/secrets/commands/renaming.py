@@ -237,20 +237,30 @@ def introduce_variable(
     """
     if DEFAULT_PROFILE in kept:  # `after_change` updates the lines, and says which value remains
         return [] if pending is None else pending.apply(session)
-    notes = []
-    if pending is not None:
-        with suppress(FactoryWagerError):
-            rules = {key: rule for key, rule in plan_removal(session, old, hint="").keys.items() if key != "name"}
-            pending = pending._replace(keys={**rules, **pending.keys})
-        notes = pending.apply(session)
-        if pending.project is not None and not notes:  # a warning has given the reason
-            raise ConflictError(f"{old} keeps its name", hint="run the command again once the manifest can be changed")
+
+    notes = [] if pending is None else _declare_successor(session, old, pending)
+
+    variable, ref = new
     if (layout := current.resolver(session).dotenv.layout_by_variable.get(old)) is not None:
-        rename_links(session, layout, old, new[0], new[1].name, kept)
-    if current.project(session).manifest.members and old in current.project(session).manifest.declarations:
+        rename_links(session, layout, old, variable, ref.name, kept)
+
+    manifest = current.project(session).manifest
+    if manifest.members and old in manifest.declarations:
         for app_layout in list_inheriting_layouts(current.resolver(session), old):
-            rename_links(session, app_layout, old, new[0], new[1].name, kept)
+            rename_links(session, app_layout, old, variable, ref.name, kept)
     return [] if session.can_prompt_at_terminal else notes[:1]
+
+
+def _declare_successor(session: Session, old: str, pending: PendingDeclaration) -> list[str]:
+    """Declare the new variable with the old one's rules, and return the notes."""
+    with suppress(FactoryWagerError):
+        rules = {key: rule for key, rule in plan_removal(session, old, hint="").keys.items() if key != "name"}
+        pending = pending._replace(keys={**rules, **pending.keys})
+
+    notes = pending.apply(session)
+    if pending.project is not None and not notes:  # a warning has given the reason
+        raise ConflictError(f"{old} keeps its name", hint="run the command again once the manifest can be changed")
+    return notes
 
 
 def follow_team_rename(session: Session, source: Ref, new_variable: str, entry: str) -> None:
