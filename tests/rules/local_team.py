@@ -179,7 +179,7 @@ class Member(Runner):
             patch.dict(os.environ, {**self.env, **env}, clear=True),
             patch("os.isatty", lambda number: terminal is not None and number in (0, 2)),
             patch("factorywager.system.terminal.prompts._open", lambda: terminal),
-            patch("factorywager.middleware.protection.key_prompt.prompt_for_key", unlock),
+            patch("factorywager.cli.session.prompt_for_key", unlock),
             patch("factorywager.addons.rotation.commands.opening.make", self._team.make_driver),
             chdir(self.directory),
         ):

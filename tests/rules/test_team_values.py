@@ -11,7 +11,6 @@ from factorywager.addons.sync.side import ABSENT
 from factorywager.flow.blocking import run
 from factorywager.model import __version__
 from factorywager.model.settings import Settings
-from factorywager.project import newer_declarations
 from factorywager.project.project import load_project
 from factorywager.project.sources.team_precedence import ProfileEntries
 from harness.colleagues import DEVELOPMENT, LIVE
@@ -212,8 +211,8 @@ def test_find_older_changes_detects_a_newer_entry_or_manifest_elsewhere(
         return dict.fromkeys(refs, "older entry")
 
     monkeypatch.setattr(older_checkout, "find_older_entries", find_entries)
-    monkeypatch.setattr(newer_declarations, "find_newer_declarations", lambda _, names: {names[0]: "older manifest"})
-    monkeypatch.setattr(newer_declarations, "warn_of_unchecked_branches", lambda *_: ())
+    monkeypatch.setattr(older_checkout, "find_newer_declarations", lambda _, names: {names[0]: "older manifest"})
+    monkeypatch.setattr(older_checkout, "warn_of_unchecked_branches", lambda *_: ())
     side = SimpleNamespace(store=store, ref=str, operations=None)
     changes = [EntryChange("key", action, PRESENT, there, held)]
     assert run(older_checkout.find_older_changes(changes, [side], project=object())).get("key") == advice

@@ -70,7 +70,10 @@ def test_the_search_for_defaults_skips_yaml_data_but_not_a_compose_file(tmp_path
     create_recorded_app(tmp_path, 3)
     compose = tmp_path / "spec/compose.yml"
     compose.write_text("services:\n  app:\n    command: ${SERVICE0_TOKEN:-own}\n")
-    with patch.object(defaults, "find_defaults", wraps=defaults.find_defaults) as find_defaults:
+    with (
+        patch.object(defaults, "find_defaults", wraps=defaults.find_defaults) as find_defaults,
+        patch("factorywager.project.survey.nearby.find_defaults", find_defaults),
+    ):
         assert defaults.find_files_with_defaults(str(tmp_path), ["SERVICE0_TOKEN", "SERVICE1_TOKEN"], []) == [
             str(compose)
         ]

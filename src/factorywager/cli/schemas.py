@@ -15,6 +15,7 @@ from typing import (
     Final,
     Literal,
     NotRequired,
+    TypeAliasType,
     Union,
     evaluate_forward_ref,
     get_args,
@@ -88,6 +89,8 @@ def _key(name: str) -> str:
 
 
 def _build_schema(kind: Any, *, top: bool = False) -> dict[str, Any]:
+    if isinstance(kind, TypeAliasType):
+        kind = kind.__value__
     origin, arguments = get_origin(kind), get_args(kind)
     if kind is object:
         schema: dict[str, Any] = {}

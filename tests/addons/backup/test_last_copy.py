@@ -13,7 +13,6 @@ from factorywager.blocking import Secrets
 from factorywager.errors import StorageFullError
 from factorywager.flow.blocking import run
 from factorywager.model.standard_names import SERVICE
-from factorywager.records import deletions
 from harness.backups import KEY, PUBLIC
 from harness.in_process import fw
 from harness.process import eventually
@@ -125,7 +124,7 @@ def damage(daemon):
 
 def lose(name):
     """Delete an entry as another program does, which records nothing."""
-    with Secrets() as secrets, patch.object(deletions, "record_deletions"):
+    with Secrets() as secrets, patch("factorywager.middleware.verbs.entries.record_deletions"):
         assert secrets.delete(SERVICE, name)
 
 

@@ -100,7 +100,7 @@ def test_keep_retains_no_extra_backup_after_a_pull_has_pruned_a_secret(command: 
 
 def _lose(*names: str) -> None:
     """Remove entries as another program would."""
-    with Secrets("vault") as secrets, patch("factorywager.records.deletions.record_deletions"):
+    with Secrets("vault") as secrets, patch("factorywager.middleware.verbs.entries.record_deletions"):
         for name in names:
             assert secrets.delete("com.factorywager.cli", name)
 

@@ -6,14 +6,13 @@ from unittest.mock import Mock, patch
 import pytest
 
 from factorywager import errors
-from factorywager.addons.sync import history, merging, spellings, syncer
+from factorywager.addons.sync import history, merging, older_checkout, spellings, syncer
 from factorywager.addons.sync.merging import SyncConsent, SyncedState
 from factorywager.addons.sync.one_way import Transfer
 from factorywager.addons.sync.side import ABSENT, ProtectedState, SideNames, SideState, SyncSide
 from factorywager.blocking import Secrets, Sync
 from factorywager.cli.session import Session
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
-from factorywager.project import newer_declarations
 from factorywager.stores.memory import MemoryStore
 from factorywager.system.terminal.prompts import Prompts
 from harness.in_process import fw
@@ -185,8 +184,8 @@ def test_sync_defers_deletions_declared_on_a_branch_and_rotating_secrets(machine
     fill(machine.store, {"a": None, "b": None, "c": "2"})
     fill(other, {"b": "2"})
     machine.syncs._checkout = Mock()
-    monkeypatch.setattr(newer_declarations, "find_newer_declarations", lambda _, names: dict.fromkeys(names, "merge"))
-    monkeypatch.setattr(newer_declarations, "warn_of_unchecked_branches", lambda *_: ())
+    monkeypatch.setattr(older_checkout, "find_newer_declarations", lambda _, names: dict.fromkeys(names, "merge"))
+    monkeypatch.setattr(older_checkout, "warn_of_unchecked_branches", lambda *_: ())
     assert machine.actions() == {"a": "merge", "b": "merge", "c": "push"}
     rotation = Mock(is_unfinished=True, items=[Mock(service=SERVICE, names=["c"])])
 

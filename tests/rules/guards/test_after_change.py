@@ -10,6 +10,7 @@ from factorywager.addons.ui.commands.ui import Options as UiOptions
 from factorywager.addons.ui.rows import build_service_rows
 from factorywager.addons.ui.source import OverviewSource
 from factorywager.cli import registry
+from factorywager.cli.changes import written_values
 from factorywager.cli.terminal.pasted_values import warn_of_pasted_extras
 from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
@@ -82,7 +83,7 @@ def test_only_six_known_commands_skip_the_delivery_check_after_a_change():
 
 def test_delivery_check_after_set_wipes_the_secret_values_that_it_read(ada, shop):
     shop.add(COMMENT)
-    with patch.object(dry_run, "try_delivery", wraps=dry_run.try_delivery) as spy:
+    with patch.object(written_values, "try_delivery", wraps=dry_run.try_delivery) as spy:
         ada.fw("set KEY", stdin=NEW)
     with pytest.raises(SecretReleasedError):
         spy.call_args.args[1]["KEY"].value.reveal()

@@ -9,6 +9,7 @@ from factorywager.errors import DeadlineError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
+from factorywager.stores.secret_service import conversation
 from factorywager.stores.secret_service import kwallet as interface
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Terms
@@ -95,11 +96,11 @@ def test_set_writes_the_value_again_if_kwallet_restarts_before_saving_it(
     save = interface.save
 
     def after_a_kill(*arguments: object) -> object:
-        monkeypatch.setattr(interface, "save", save)
+        monkeypatch.setattr(conversation, "save", save)
         wallet.restart()
         return save(*arguments)
 
-    monkeypatch.setattr(interface, "save", after_a_kill)
+    monkeypatch.setattr(conversation, "save", after_a_kill)
     secrets = open_secrets("secret-service", interactive=False, timeout=60)
     secrets.set(SERVICE, "token", "one")
     assert interface.save is save

@@ -6,7 +6,6 @@ from factorywager.blocking import Secrets
 from factorywager.errors import ConflictError
 from factorywager.flow import blocking
 from factorywager.model import Ref
-from factorywager.system import branch_files
 from factorywager.system.git import run_git
 from harness.runner import git
 from harness.team import SOMEBODY
@@ -193,5 +192,5 @@ def test_lines_that_a_merge_leaves_are_no_conflict_and_git_is_asked_once(reposit
     assert repository.get("d") == "new"
 
     repository.alice.store.close()
-    monkeypatch.setattr(branch_files, "read_reverts", lambda *_: pytest.fail("git is asked again"))
+    monkeypatch.setattr("factorywager.stores.team.history.read_reverts", lambda *_: pytest.fail("git is asked again"))
     assert repository.get("f") == "new"

@@ -12,7 +12,6 @@ from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import PLAIN
 from factorywager.stores.vault import generations, header_copies, kernel_keyring, keys, wire
 from factorywager.stores.vault.wire import Mode
-from factorywager.system.files import exchange
 from harness.preloaded import cheap_header
 from stores.vault.workshop import SERVICE, ask, database, problems, put, read, run, terms
 
@@ -72,7 +71,10 @@ def test_cleanup_keeps_the_vaults_database_and_key_if_the_header_cannot_be_read(
 
 @pytest.mark.parametrize("verb", ["rekey", "repair"])
 def test_rekey_and_repair_fail_and_leave_no_new_files_if_the_directory_fsync_fails(sealed, home, verb):
-    with patch.object(exchange, "sync_directory", side_effect=OSError(5, "")), pytest.raises(errors.StoreError):
+    with (
+        patch("factorywager.stores.vault.home.sync_directory", side_effect=OSError(5, "")),
+        pytest.raises(errors.StoreError),
+    ):
         replace_generation(sealed, verb)
     assert not list(home.glob("vault-*.header"))
     assert_one_generation(sealed)
@@ -80,7 +82,10 @@ def test_rekey_and_repair_fail_and_leave_no_new_files_if_the_directory_fsync_fai
 
 def test_failed_vault_init_leaves_no_orphaned_key_in_the_os_store(open_vault):
     vault = open_vault(os_store=MemoryStore())
-    with patch.object(exchange, "sync_directory", side_effect=OSError(5, "")), pytest.raises(errors.StoreError):
+    with (
+        patch("factorywager.stores.vault.home.sync_directory", side_effect=OSError(5, "")),
+        pytest.raises(errors.StoreError),
+    ):
         run(vault.admin.init(Mode.SEALED, terms()))
     assert [run(generations.create(vault.access, Mode.SEALED, terms())) for _ in range(2)] == [True, False]
     put(vault, "entry", "example")

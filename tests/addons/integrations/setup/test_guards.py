@@ -22,7 +22,6 @@ from factorywager.model import Secret
 from factorywager.model.credential_request import CredentialRequest
 from factorywager.model.settings import BROKER
 from factorywager.operations import Operations
-from factorywager.running import broker_client
 from factorywager.stores.memory import MemoryStore
 from factorywager.system.processes import ProcessResult
 from harness.modes import has_mode
@@ -219,7 +218,7 @@ def test_credential_helpers_return_a_placeholder_instead_of_the_password_under_t
     run(keyring.set("a.test", "ada", Secret("made-up")))
     _call(operations, "git", "store", f"{_GIT} password=made-up oauth_refresh_token=made-up")
     monkeypatch.setenv(BROKER, "mock")
-    for module in (broker_client, placeholders):
+    for module in (passwords, placeholders):
         monkeypatch.setattr(module, "request_placeholder", request_placeholder)
     assert _call(operations, "git", "get", f"{_GIT} username=ada") == "password=placeholder\n"
     assert run(keyring.get("a.test", "ada")) == "placeholder"

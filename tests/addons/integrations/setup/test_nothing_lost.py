@@ -218,7 +218,7 @@ def test_integrate_fails_if_it_would_remove_a_value_that_undo_cannot_restore(
 def test_a_setup_fails_if_the_tool_s_parser_drops_a_part_of_a_value(
     place: Place, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("factorywager.formats.tool_files.npmrc.parse_npmrc_value", lambda text: text[:-1])
+    monkeypatch.setattr("factorywager.addons.integrations.setup.npm.parse_npmrc_value", lambda text: text[:-1])
     files = _write(place, "npm", [None, _NPM.format(USED)])
     place.fw("integrate npm", status=12)
     assert _read(files) == files

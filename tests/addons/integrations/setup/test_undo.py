@@ -16,7 +16,6 @@ from unittest.mock import patch
 import pytest
 
 from factorywager.addons.integrations import registry
-from factorywager.addons.integrations.setup import agents
 from factorywager.addons.integrations.setup.runs import INTEGRATIONS, read_run
 from factorywager.addons.integrations.setup.states import find_integration_problems
 from factorywager.flow.blocking import run
@@ -209,7 +208,7 @@ def test_integrate_ssh_undo_keeps_options_added_later_out_of_the_preceding_host_
 def test_integrate_list_and_undo_work_for_a_coding_agent_without_journal_or_manifest(
     place: Place, agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(agents, "check_server", lambda _: (yield from ()))
+    monkeypatch.setattr("factorywager.addons.integrations.commands.integrate.check_server", lambda _: (yield from ()))
     manifest = place.write("shop/factorywager.toml", '[project]\nname = "shop"\n')
     monkeypatch.chdir(manifest.parent)
     file = Path(place.fw("integrate", agent, "--json").json()["files"][0]["path"])
