@@ -15,7 +15,7 @@ from .flow.verb import Asynchronous
 from .model import Ref
 lazy from .api import project
 lazy from .api.migration import migrate_variables
-lazy from .api.project import ProjectLookupOptions, ResolveOptions
+lazy from .api.project_options import ProjectLookupOptions, ResolveOptions
 lazy from .flow.asynchronous import run
 lazy from .model import Change
 

@@ -16,7 +16,7 @@ from .flow.verb import Blocking
 from .model import Ref
 lazy from .api import project
 lazy from .api.migration import migrate_variables
-lazy from .api.project import ProjectLookupOptions, ResolveOptions
+lazy from .api.project_options import ProjectLookupOptions, ResolveOptions
 
 if TYPE_CHECKING:
     import builtins

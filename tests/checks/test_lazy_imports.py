@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from harness import lazy_names
 from harness.parts import require_package
 from released.surface import DOCUMENTED
 
@@ -21,21 +22,8 @@ OPTIONAL = ["IPython", "botocore", "certifi", "dj_database_url", "django", "goog
 OPTIONAL += ["hyperscan", "jeepney", "keyring", "nacl", "pydantic", "pydantic_core", "pydantic_settings", "pykeepass"]
 OPTIONAL += ["pyrage", "rich", "textual"]
 
-# A module that needs an extra or another system may fail to import. One that imports must have all of its names.
-RESOLVE_ALL = """
-import importlib, inspect, sys
-sys.modules.update(dict.fromkeys(sys.argv[1:]))
-for name in sys.stdin.read().split():
-    try:
-        module = importlib.import_module(name)
-    except ImportError:
-        continue
-    inspect.getmembers(module)
-assert "factorywager.cli.main" in sys.modules
-"""
-
 APP_TESTS = """
-import datetime, gc, sys, time
+import datetime, sys
 import freezegun, factorywager
 from factorywager.blocking import Secrets
 from factorywager.errors import ExpiredWarning
@@ -75,16 +63,11 @@ def test_no_add_on_is_loaded():
 """
 
 
-def _list_modules() -> list[str]:
-    paths = [path for path in (ROOT / "src").rglob("*.py") if b"\nlazy " in path.read_bytes()]
-    return [".".join(path.relative_to(ROOT / "src").with_suffix("").parts).removesuffix(".__init__") for path in paths]
-
-
 @pytest.mark.external
 def test_every_lazy_name_resolves_without_the_extras() -> None:
-    argv = [sys.executable, "-W", "error", "-c", RESOLVE_ALL, *OPTIONAL]
-    done = subprocess.run(argv, input="\n".join(_list_modules()), capture_output=True, text=True, check=False)
-    assert done.stderr == ""
+    argv = [sys.executable, "-P", "-W", "error", lazy_names.__file__, *OPTIONAL]
+    done = subprocess.run(argv, capture_output=True, text=True, check=False)
+    assert done.stdout + done.stderr == ""
     assert done.returncode == 0
 
 

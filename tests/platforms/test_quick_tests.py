@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from harness import lazy_names
 from harness.platforms.darwin_like import DarwinLike
 from harness.platforms.developers import PATIENCE, ROOT, WITHOUT_TRIO, MacDeveloper, WindowsDeveloper
 from harness.platforms.windows_python import run
@@ -146,6 +147,18 @@ def test_quick_tests_can_be_collected_on_windows(wine: Wine) -> None:
     modules = "\n".join(_list_modules(TESTS, "win32"))
     done = wine.python("-c", IMPORT_ALL, env=environment, stdin=modules.encode(), within=PATIENCE)
     assert done.status == 0, done.err
+
+
+def test_every_lazy_name_resolves_on_macos(darwin_like: DarwinLike) -> None:
+    done = darwin_like.run(["python", "-P", lazy_names.__file__], os.environ, ROOT)
+    assert done.stdout + done.stderr == ""
+
+
+@pytest.mark.timeout(2 * PATIENCE)
+def test_every_lazy_name_resolves_on_windows(wine: Wine) -> None:
+    script = wine.path(Path(lazy_names.__file__))
+    done = wine.python("-P", script, env={"PYTHONPATH": wine.path(ROOT / "src")}, within=PATIENCE)
+    assert done.out.decode() + done.err == ""
 
 
 @pytest.mark.release

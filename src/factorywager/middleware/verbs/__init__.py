@@ -8,14 +8,10 @@ from typing import TYPE_CHECKING
 from factorywager.errors import ArgumentValueError
 lazy from factorywager.stores.abilities import Lists
 
-lazy from . import entries, making, reading
-
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.model import Info, Ref
     from factorywager.stores.store import Store, Terms
-
-__all__ = ["entries", "making", "reading"]
 
 
 def list_entries(store: Store, terms: Terms, service: str | None) -> Flow[list[Info]]:
