@@ -165,7 +165,7 @@ TOOLS: Mapping[str, Tool] = {
     "Yarn": Tool(
         "yarn",
         trials.yarn,
-        lambda: [of_node(alias, "bin/yarn.js") for alias in ("yarn-1", "yarn-4.0", "yarn-4.18")],
+        lambda: [of_node(alias, "bin/yarn.js") for alias in ("yarn-1", "yarn-4.0", "yarn-4.19")],
         "npm",  # version 1 reads its file
         ("the vault is locked", "secret not found", "Invalid character in header content"),
     ),
