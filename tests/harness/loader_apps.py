@@ -59,6 +59,7 @@ _FILES = {
     ),
     "dotenv-cli": _node("dotenv -- node index.js", "dotenv-cli"),
     "dotenvx": _node("dotenvx run -- node index.js", "@dotenvx/dotenvx"),
+    "dotenvx-unexpanded": _node("dotenvx run --no-expand -- node index.js", "@dotenvx/dotenvx"),
     "next": _node("next dev", "next", "react"),
     "vite": _node("vite", "vite"),
     "bun": {**_node("bun run index.js"), "bun.lock": "{}\n"},

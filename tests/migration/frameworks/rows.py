@@ -86,6 +86,7 @@ show((name) => app.config[name]);
 
 
 def _babel(source: str, options: str = "{}") -> Row:
+    """The lock has Babel 7, because react-native-dotenv 5 fails on ``process.env.NAME`` with Babel 8."""
     config = f"module.exports = {{ plugins: [['module:react-native-dotenv', {options}]] }};\n"
     code = (
         f"const {{ code }} = require('@babel/core').transformFileSync('source.js');\n{_SHOW}"
@@ -363,6 +364,12 @@ def _dotenv_run(options: str) -> Row:
     return _node("dotenv", {"print.cjs": _PRINT}, command, version="^18.0.10", scripts=scripts)
 
 
+def _dotenvx_run(start: str, files: Mapping[str, str] = {}) -> Row:
+    command = f"{start} -- node print.cjs"
+    row = _node("@dotenvx/dotenvx", {"print.cjs": _PRINT, **files}, command, scripts={"start": command})
+    return row._replace(cases=["overridden", "special", "special-overridden"])
+
+
 def _vite_plus(options: str) -> Row:
     files = {"vite.config.mjs": _VITE_PLUS % options, "print.cjs": _PRINT, "show.sh": "vp cache clean && vp run show"}
     return _node("vite-plus", files, "sh show.sh")._replace(cases=["lone", "overridden"])
@@ -381,6 +388,9 @@ _OTHER_ROWS = {
     ),
     "dotenv-run": _dotenv_run("--"),
     "dotenv-run-overriding": _dotenv_run("--override"),
+    "dotenvx-as-dx": _dotenvx_run("dx run -f .env.local -f .env"),
+    "dotenvx-not-expanding": _dotenvx_run("dotenvx run --no-expand -f .env.local -f .env"),
+    "dotenvx-set-not-to-expand": _dotenvx_run("dotenvx run -f .env.local -f .env", {"Dotenv.toml": "expand = false\n"}),
     "vite-plus-task": _vite_plus(""),
     "vite-plus-listing": _vite_plus("cache: { env: ['SHOP_*', 'FW_*'] }"),
     "task": _run_with({"Taskfile.yml": _TASKFILE}, "task serve", "task test"),

@@ -8,6 +8,7 @@ const loaders = {
   environment() {},
   config: () => void require(name).config(name === "dotenv-flow" ? { silent: true } : { quiet }),
   override: () => void require(name).config({ quiet, override: true }),
+  unexpanded: () => void require(name).config({ quiet, expand: false }),
   layers: () => void require(name).config({ quiet, path: [`.env.${mode}`, ".env.local", ".env"] }),
   nested: () => void require(name).config({ quiet, path: mode === "test" ? ["test/.env.test", ".env"] : ".env" }),
   parse: () => require(name).parse(fs.readFileSync(".env")),

@@ -10,6 +10,7 @@ from factorywager.project.survey.files import join_paths
 from factorywager.project.survey.packages import read_package
 
 from .bundlers import find_bundler_uses
+from .dotenvx import identify_dotenvx
 from .loader_results import find_tested_calls, has_only_secrets, list_result_caveats
 from .paths import SourceFile, read_expression, strip_comments
 from .tools import GODOTENV, NEST, NEXT, Tool, assume_tool
@@ -105,7 +106,7 @@ def _list_override_caveats(language: str, source: SourceFile, uses: list[LoaderU
     if language == "node":
         if not source.contains(r"\bover(?:load|ride): *true"):
             return []
-        return [use._replace(caveat=OVERRIDDEN) for use in uses if use.loader == "dotenvx"]
+        return [use._replace(caveat=OVERRIDDEN) for use in uses if LOADERS[use.loader].syntax == "dotenvx"]
 
     if not source.contains(_OVERRIDES):
         return []
@@ -173,12 +174,13 @@ def _find_node(source: SourceFile) -> _LoaderCalls:
     yield from _find_node_dotenv(source)
 
     for arguments in _find_module_calls(source, "@dotenvx/dotenvx", "config"):
+        loader = identify_dotenvx(source.project, arguments)
         if "convention" in arguments:  # config({ convention: "nextjs" })
-            yield "dotenvx", source.locate_default(*MODE_FILES)
+            yield loader, source.locate_default(*MODE_FILES)
         else:
-            yield "dotenvx", _locate_option(source, arguments, "path")
+            yield loader, _locate_option(source, arguments, "path")
     for arguments in _find_module_calls(source, "@dotenvx/dotenvx", "parse"):
-        yield "dotenvx", source.locate_named(arguments)
+        yield identify_dotenvx(source.project, arguments), source.locate_named(arguments)
 
     # The `path` of dotenv-flow is a folder.
     for arguments in _find_module_calls(source, "dotenv-flow", "config"):
@@ -204,8 +206,10 @@ def _find_node_dotenv(source: SourceFile) -> _LoaderCalls:
     for module in re.findall(r"""["'](@dotenvx/dotenvx|dotenv(?:-\w+)?)/(?:config|load)(?:\.js)?["']""", source.text):
         if module == "dotenv-flow":
             yield "dotenv-flow", source.locate_default(*MODE_FILES)
+        elif module == "@dotenvx/dotenvx":
+            yield identify_dotenvx(source.project), source.locate_default(".env")
         else:
-            loader = {"@dotenvx/dotenvx": "dotenvx", "dotenv-expand": "dotenv-expand"}.get(module, config_loader)
+            loader = module if module == "dotenv-expand" else config_loader
             yield loader, source.locate_default(".env")
 
     family = "dotenv(?:-safe|-defaults|-extended)?"

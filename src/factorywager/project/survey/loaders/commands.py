@@ -17,6 +17,7 @@ from factorywager.project.survey.recorded_loaders import (
 )
 
 from .code import MODE_FILES, OVERRIDDEN, STANDARD_FILES
+from .dotenvx import identify_dotenvx, spell_out_dx
 from .paths import parse_dotenv_path
 from .tools import DIRENV, FOREMAN, GODOTENV, MISE, NUXT, Tool, assume_tool, identify_shell_tool
 from .uses import Caveat, LoaderUse
@@ -29,7 +30,7 @@ _SCRIPT: Final = re.compile(
     r"|nodemon\.json|deno\.jsonc?|project\.json|\.mocharc\.\w+|pyproject\.toml|tox\.ini|pytest\.ini|launch\.json"
     r"|devcontainer\.json|\.devcontainer\.json"
 )
-_MAY_LOAD: Final = "|".join(("env", "sudo", "bun", *(rf"\b{name}\b" for name in PROCFILE_LOADERS)))
+_MAY_LOAD: Final = "|".join(("env", "sudo", "bun", r"\bdx\b", *(rf"\b{name}\b" for name in PROCFILE_LOADERS)))
 _SEPARATOR: Final = re.compile(r"&&|\|\||;")
 _QUOTED_CODE: Final = re.compile(r"""(?s)["'(`](.*)["')`]""")
 _WORD: Final = r"""["']?((?:\$\([^()\n]*\)|[^\s"';&|()<>,\]])+)"""
@@ -257,8 +258,13 @@ def find_command_uses(survey: Survey, path: str, line: str, folders: list[str]) 
     """
     for command, working_folders in follow_folders(line, folders):
         for loader, words, caveat in (*_read_shell_command(command), *_read_command(survey, path, command)):
-            if paths := locate_dotenv_files(survey, working_folders, words):
-                yield LoaderUse(loader, path, paths, caveat, tool=_identify_tool(path, loader, command))
+            paths = locate_dotenv_files(survey, working_folders, words)
+            if not paths:
+                continue
+            row = loader
+            if loader == "dotenvx":
+                row = identify_dotenvx(survey.find_project(working_folders[0]), command.partition(" -- ")[0])
+            yield LoaderUse(row, path, paths, caveat, tool=_identify_tool(path, loader, command))
 
 
 def _identify_tool(path: str, loader: str, command: str) -> Tool | None:
@@ -286,6 +292,7 @@ def _read_shell_command(command: str) -> _LoaderCommands:
 
 def _read_command(survey: Survey, path: str, command: str) -> _LoaderCommands:
     """The programs of a command that load files."""
+    command = spell_out_dx(command, survey.find_project(os.path.dirname(path)))
     command = _DENO_DEFAULT_OPTION.sub(r"\1 --env-file=.env", command)
     command = _DENO_SHORT_OPTION.sub(r"\1 --env-file=", command)
     env_files = ENV_FILE_OPTION.findall(command)

@@ -12,6 +12,7 @@ from factorywager.project.survey.serverless_config import SERVERLESS_PLUGIN
 
 from .code import MODE_FILES, STANDARD_FILES
 from .commands import PROCFILE_RUNNER
+from .dotenvx import identify_dotenvx
 from .tools import FOREMAN, GODOTENV, HONCHO, NEST, NEXT, NUXT, NX, PARCEL, Tool, assume_tool
 from .uses import Caveat, LoaderUse
 
@@ -188,6 +189,8 @@ def find_library_uses(package: PackageManifest, called: Collection[str], has_cod
             yield from _find_unknown_uses(package, name, has_call=has_call)
         elif not has_call:
             loader, files = table[name]
+            if loader == "dotenvx":
+                loader = identify_dotenvx(package.folder)
             yield _make_use(package, loader, files, _find_tool(name))._replace(is_guess=is_guess)
 
 

@@ -25,7 +25,7 @@ _NODE_RESULT: Final = (
 # By loader, the code that takes values from its result, and where that code should look instead.
 # Plain dotenv needs no row, because it then counts as `dotenv-parse`, which gets references.
 _RESULT_USES: Final = {
-    **dict.fromkeys(("dotenv-expand", "dotenvx", "dotenv-flow"), (_NODE_RESULT, "process.env")),
+    **dict.fromkeys(("dotenv-expand", "dotenvx", "dotenvx-unexpanded", "dotenv-flow"), (_NODE_RESULT, "process.env")),
     "ruby-dotenv": (r"= *Dotenv\.(?:load|overload|overwrite)\b", "ENV"),
     "phpdotenv": (r"::createArrayBacked\(", "getenv()"),
     "dotenvy": (r"\b(?:dotenv|from_filename|from_path)_iter\(", "std::env"),

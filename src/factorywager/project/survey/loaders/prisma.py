@@ -21,7 +21,7 @@ _NEEDING_ESCAPES: Final = frozenset(
 def find_prisma_uses(
     survey: Survey, packages: Iterable[PackageManifest], others: Sequence[LoaderUse]
 ) -> Iterator[LoaderUse]:
-    """Yield a use for each package with Prisma 6 or earlier. Prisma 7 loads no file.
+    """Yield a use for each package with Prisma 6 or earlier. Prisma 7 and 8 load no file.
 
     Args:
         others: all other uses.

@@ -6,7 +6,7 @@ from typing import Final
 _EXPANDED: Final = r"(?:\$env:|\$\{?|%(?=\w+%))(\w+)\b(?!:?[-+?=])"  # ${NAME:-default} expects that it may be unset
 _COPIED_TO_CONTAINER: Final = r"(?: -e | --env[ =]| --build-arg[ =]|,env=)(\w+)"
 _STARTS_CONTAINER: Final = r"\b(?:docker|podman)\b(?![ -]compose)"
-_MAY_LOAD_FILE: Final = r"\.env\b|dotenv|env-cmd|\b(?:source|eval|bun)\b|(?:^|[\s;&])\. "
+_MAY_LOAD_FILE: Final = r"\.env\b|dotenv|env-cmd|\b(?:source|eval|bun|dx)\b|(?:^|[\s;&])\. "
 
 
 def list_command_variables(text: str) -> list[str]:

@@ -38,7 +38,7 @@ _TEST_RUNNERS: Final = {
     r"(?:dotnet|mix) test": (),
 }
 _INTERPRETER: Final = r"(?:(?:php|python[\d.]*|-m) )*(?:[\w./-]*/)?"
-_DOTENV_WITH_OPTIONS: Final = r"\Adotenvx? .+? -- (?=\S)"
+_DOTENV_WITH_OPTIONS: Final = r"\A(?:dotenvx?|dx) .+? -- (?=\S)"
 _BRANCH: Final = r"(?m)^\s*(?:if|case|while|for|function)\b|\(\)\s*\{|\|\||\]\s*&&"
 
 
