@@ -10,8 +10,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import NotFoundError
-from factorywager.model.paths import identify_path
-from factorywager.project.location import get_current_directory, may_have_project
+from factorywager.model.paths import get_current_directory, identify_path
+from factorywager.project.location import may_have_project
 
 if TYPE_CHECKING:
     from factorywager.project.nested_runs.outer_choice import ProgramProject

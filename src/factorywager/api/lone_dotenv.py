@@ -5,11 +5,10 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from factorywager.model.paths import identify_path
+from factorywager.model.paths import get_current_directory, identify_path
 from factorywager.project.dotenv.delivery.python_syntax import expand_template, has_reference_text, list_templates
 from factorywager.project.dotenv.layout import MAX_DOTENV_BYTES
 from factorywager.project.dotenv.syntax.lines import index_lines
-from factorywager.project.location import get_current_directory
 from factorywager.system.files.reading import decode_file_text, read_regular_file
 
 

@@ -8,7 +8,8 @@ from typing import Final
 from factorywager.errors import ArgumentValueError
 from factorywager.model import __version__
 from factorywager.system.terminal.width import terminal_width, wrap_lines
-lazy from factorywager.project.location import get_current_directory, may_have_project
+lazy from factorywager.model.paths import get_current_directory
+lazy from factorywager.project.location import may_have_project
 
 from .command_tree import DESCRIPTIONS, GUIDE_COMMANDS, SECTIONS, TOP_LEVEL, UTILITIES, format_example
 from .mistyped import make_unknown_command_error

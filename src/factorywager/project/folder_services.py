@@ -17,14 +17,14 @@ lazy from zlib import crc32
 
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, NotFoundError
 from factorywager.model.home import state_directory
-from factorywager.model.paths import get_unresolved_directory
+from factorywager.model.paths import get_current_directory, get_unresolved_directory
 from factorywager.model.ref import validate_name
 from factorywager.model.stored_format import StoredFormat
 lazy from factorywager.model.settings import is_behind_broker
 lazy from factorywager.system.files.reading import read_trusted_file
 lazy from factorywager.system.repositories import list_search_path
 
-from .location import get_current_directory, may_have_project
+from .location import may_have_project
 lazy from .manifest_file import ManifestChange
 
 if TYPE_CHECKING:

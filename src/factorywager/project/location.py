@@ -6,8 +6,7 @@ from itertools import islice
 from typing import Final
 
 from factorywager.errors import ArgumentValueError, NotFoundError
-from factorywager.model.paths import get_current_directory as get_current_directory  # noqa: PLC0414
-from factorywager.model.paths import identify_path, match_disk_case
+from factorywager.model.paths import get_current_directory, identify_path, match_disk_case
 lazy from factorywager.system.files.reading import decode_file_text, read_regular_file
 lazy from factorywager.system.repositories import find_worktree_root, list_search_path, resolve_git_file
 

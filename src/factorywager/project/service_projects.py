@@ -6,9 +6,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError
+from factorywager.model.paths import get_current_directory
 lazy from factorywager.model import __version__
 
-from .location import get_current_directory, may_have_project
+from .location import may_have_project
 lazy from .project import load_project
 
 if TYPE_CHECKING:

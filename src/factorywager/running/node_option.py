@@ -21,8 +21,8 @@ from factorywager.project.start_hooks.switches import (
     locate_node_hook,
     remove_node_option,
 )
+lazy from factorywager.model.paths import get_current_directory
 lazy from factorywager.project.dotenv.preload import build_node_options
-lazy from factorywager.project.location import get_current_directory
 lazy from factorywager.project.start_hooks.checkouts import advise_setup, is_in_own_checkout
 lazy from factorywager.project.start_hooks.node_hook import has_node_package
 

@@ -8,9 +8,9 @@ from factorywager.model import Secret
 from factorywager.model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, is_reference, parse
 from factorywager.operations import Operations
 lazy from factorywager.formats.dotenv import find_commented_references, read_values
+lazy from factorywager.model.paths import get_current_directory
 lazy from factorywager.project.dotenv.syntax.lines import index_lines
 lazy from factorywager.project.folder_services import find_folder_service
-lazy from factorywager.project.location import get_current_directory
 lazy from factorywager.project.sources.bulk import build_not_found_error, read_references
 lazy from factorywager.system.files.reading import decode_file_text, read_regular_file
 

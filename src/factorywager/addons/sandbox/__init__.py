@@ -16,7 +16,8 @@ from factorywager.addons.broker.environment import LOOPBACK_NO_PROXY
 from factorywager.addons.broker.hosts import list_allowed_hosts, list_loopback_ports
 from factorywager.errors import ArgumentValueError, PlatformError
 from factorywager.model.home import user_home
-from factorywager.project.location import get_current_directory, is_within
+from factorywager.model.paths import get_current_directory
+from factorywager.project.location import is_within
 from factorywager.system.launch import Program
 from factorywager.system.processes import find_program
 

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Final
 from factorywager.errors import make_untrusted_error
 from factorywager.model.digests import sha256
 from factorywager.model.home import state_directory
-from factorywager.project.location import PYPROJECT, get_current_directory, is_within
+from factorywager.model.paths import get_current_directory
+from factorywager.project.location import PYPROJECT, is_within
 from factorywager.project.trust import Trust
 
 from .state import SharedState, locate_state, read_record

@@ -15,7 +15,8 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from factorywager.model.home import user_home
-from factorywager.project.location import get_current_directory, is_within
+from factorywager.model.paths import get_current_directory
+from factorywager.project.location import is_within
 from factorywager.system.files.reading import read_regular_file
 from factorywager.system.processes import IMPORT_PATH
 

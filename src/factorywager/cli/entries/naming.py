@@ -24,8 +24,9 @@ from factorywager.cli.project import current
 from factorywager.cli.registry import get_display_name
 from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
 from factorywager.model import Ref
+from factorywager.model.paths import get_current_directory
 from factorywager.model.ref import looks_like_variable, variable_to_entry_name
-from factorywager.project.location import get_current_directory, may_have_project
+from factorywager.project.location import may_have_project
 lazy from factorywager.model.standard_names import NAME_OF_VARIABLE, variable_for_name
 lazy from factorywager.project.folder_services import find_folder_service, list_folder_services
 lazy from factorywager.project.legacy_names import get_alternate_ref

@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError, NotFoundError
 lazy from factorywager.model import __version__
+lazy from factorywager.model.paths import get_current_directory
 lazy from factorywager.project.inventory import take_inventory
-lazy from factorywager.project.location import get_current_directory, may_have_project
+lazy from factorywager.project.location import may_have_project
 lazy from factorywager.project.ownership.guard import ServiceGuard
 lazy from factorywager.project.project import load_project as read_project
 lazy from factorywager.project.resolver import Resolver

@@ -18,7 +18,8 @@ from factorywager.errors import UnavailableError
 from factorywager.model.digests import blake2b
 from factorywager.model.home import state_directory
 from factorywager.model.named_tuple import NamedTuple
-from factorywager.project.location import get_current_directory, is_within
+from factorywager.model.paths import get_current_directory
+from factorywager.project.location import is_within
 from factorywager.system.files.private import make_private_directory
 from factorywager.system.files.store_changes import changes_path
 from factorywager.system.files.writing import write_atomically

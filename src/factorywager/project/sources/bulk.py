@@ -10,9 +10,9 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import HELPERS_SERVICE, format_list_hint, is_reserved
 from factorywager.model.reference import Reference
 from factorywager.operations import Operations
+lazy from factorywager.model.paths import get_current_directory
 lazy from factorywager.model.suggestions import suggest_name
 lazy from factorywager.operations.follow import select_field
-lazy from factorywager.project.location import get_current_directory
 lazy from factorywager.project.team.referenced_copies import map_outdated_copies
 lazy from factorywager.stores.registry import open_store_by_name
 lazy from factorywager.system.repositories import list_search_path

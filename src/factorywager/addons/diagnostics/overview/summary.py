@@ -5,9 +5,10 @@ from datetime import timedelta
 from typing import Final
 
 from factorywager.addons.diagnostics.attention import AttentionReason
+from factorywager.model.paths import get_current_directory
 from factorywager.model.plurals import format_count, join_first
 from factorywager.model.ref import describe_store
-from factorywager.project.location import get_current_directory, may_have_project
+from factorywager.project.location import may_have_project
 
 from .overview import Overview
 

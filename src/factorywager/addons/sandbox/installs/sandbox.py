@@ -16,7 +16,8 @@ from factorywager.addons.sandbox.system import is_system_path
 from factorywager.addons.sandbox.view import ToolView
 from factorywager.errors import PlatformError
 from factorywager.model.home import data_home
-from factorywager.project.location import get_current_directory, is_within
+from factorywager.model.paths import get_current_directory
+from factorywager.project.location import is_within
 from factorywager.system.launch import Program
 
 from .differences import LIMITS_DOC, check_differences, list_skipped_hooks

@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING
 
 from factorywager.addons.scan.other_values import OtherStore
 from factorywager.addons.scan.project_values import add_projects, find_projects
+from factorywager.model.paths import get_current_directory
 from factorywager.model.settings import FORWARDED_STORE
 from factorywager.project.exclusions import FWIGNORE, GITIGNORE
-from factorywager.project.location import get_current_directory
 from factorywager.stores.forwarded.own_store import find_local_store
 from factorywager.stores.registry import list_other_local_stores
 from factorywager.system.repositories import find_worktree_root

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.lines import GUARD
 from factorywager.project.dotenv.values import list_used_variables, name_script_reader
+lazy from factorywager.model.paths import get_current_directory
 lazy from factorywager.project.dotenv.checks.hiding import report_hidden_values
 lazy from factorywager.project.dotenv.checks.routing_messages import describe_op_references, warn_if_files_missing
 lazy from factorywager.project.dotenv.checks.team_lines import report_team_lines
@@ -14,7 +15,6 @@ lazy from factorywager.project.dotenv.editing.guards import lift_guards
 lazy from factorywager.project.dotenv.editing.relinking import relink_comments
 lazy from factorywager.project.dotenv.editing.yielding import restore_for_reader
 lazy from factorywager.project.dotenv.overriding import explain_misreading
-lazy from factorywager.project.location import get_current_directory
 lazy from factorywager.project.profile_inheritance import is_deploying
 lazy from factorywager.project.survey.scripts.framework_commands import starts_only_build
 

@@ -4,9 +4,10 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from factorywager.model.paths import get_current_directory
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
 from factorywager.project.dotenv.values import is_sample
-from factorywager.project.location import get_current_directory, has_manifest, is_within
+from factorywager.project.location import has_manifest, is_within
 lazy from factorywager.project.survey.app_loaders import is_loaded_by_app
 lazy from factorywager.project.survey.scripts.modes import list_scripts
 lazy from factorywager.project.survey.scripts.tested_apps import find_app
