@@ -45,7 +45,6 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[Benchmark]:
-    # Outside the layers (see addons/bench/__init__.py), so imported only when the command runs.
     bench = Bench(session.operations)
     if options.dry_run:
         return _report_dry_run(session, options, bench)
