@@ -30,7 +30,6 @@ from . import Sandbox
 lazy from .installs.differences import LIMITS_DOC
 lazy from .installs.installation import find_install_target
 lazy from .installs.registries import Registries, StoredLogins
-lazy from .installs.sandbox import InstallSandbox
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -78,6 +77,8 @@ class SandboxedRun(BrokeredRun):
 
     def build_plan(self, resources: RunResources) -> RunPlan:
         """Prepare the sandbox and the broker."""
+        from .installs.sandbox import InstallSandbox  # noqa: PLC0415 - Linux only
+
         options, home = self._options, os.path.normpath(user_home() or "/")
         installation = find_install_target(
             options.command, os.environ, resolve_start_directory(None), os.path.realpath(home)

@@ -26,7 +26,6 @@ from factorywager.operations.tool_credentials import find_login
 from factorywager.project.dotenv.request import make_name_filter
 from factorywager.project.inventory import Inventory
 from factorywager.system.launch import NotStartedError
-lazy from factorywager.addons.forwarding.endpoint import SocketEndpoint
 lazy from factorywager.system.libc import disable_core_dumps
 
 
@@ -68,6 +67,8 @@ def serve_secrets(
         prepare: gets the socket's path once it is ready, and returns the command.
     """
     assert sys.platform != "win32"
+    from factorywager.addons.forwarding.endpoint import SocketEndpoint  # noqa: PLC0415 - not on Windows
+
     disable_core_dumps()
     with closing(SocketEndpoint(directory)) as endpoint, closing(ForwardedSecrets()) as snapshot:
         _read_secrets(session, options, program, snapshot)
