@@ -10,6 +10,7 @@ import importlib
 import inspect
 import re
 import tomllib
+from annotationlib import Format, get_annotations
 from collections.abc import Iterator
 from enum import Enum
 from pathlib import Path
@@ -71,9 +72,10 @@ def _public(module: Any) -> list[str]:
     """What the module declares: its ``__all__``, else its own classes, functions and constants."""
     if hasattr(module, "__all__"):
         return [*module.__all__]
+    members = {name: getattr(module, name) for name in [*vars(module)]}  # `vars` has lazy names unresolved
     return [
         name
-        for name, value in vars(module).items()
+        for name, value in members.items()
         if not name.startswith("_")
         and name not in ("TYPE_CHECKING", "annotations")
         and not inspect.ismodule(value)
@@ -102,7 +104,7 @@ def _class(path: str, kind: type, described: dict[object, str]) -> Iterator[str]
         return
     fields = getattr(kind, "__match_args__", ()) if issubclass(kind, tuple) else ()
     yield from (f"{path}[{at}] is {field}" for at, field in enumerate(fields))
-    declared = set(vars(kind).get("__annotations__", ())) - set(dir(kind)) - set(fields)
+    declared = set(get_annotations(kind, format=Format.STRING)) - set(dir(kind)) - set(fields)
     yield from (f"{path}.{name}" for name in declared if not name.startswith("_"))
     for name in ("__init__", *dir(kind)):
         owner = next(base for base in kind.__mro__ if name in vars(base))

@@ -82,7 +82,7 @@ class Gather[T](Request[list[FlowResult[T]]]):
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-    def _make_timeout_result[T](self) -> FlowResult[T]:
+    def _make_timeout_result(self) -> FlowResult[T]:
         return FlowResult(None, self._deadline.error(self._what))
 
 
