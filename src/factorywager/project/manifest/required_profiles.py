@@ -39,7 +39,7 @@ def apply_required_lists(
 
 
 def _is_required(listed: Sequence[str], active: Sequence[str], deployments: Sequence[str]) -> bool:
-    # In plaintext, a deployment with a file of its own had none of development's values.
+    # `default` does not stand for a deployment whose own file was imported.
     if any(profile in deployments for profile in active):
         listed = [profile for profile in listed if profile != DEFAULT_PROFILE]
     return any(profile in listed for profile in active)

@@ -135,7 +135,7 @@ class LibraryLines:
         if is_weak and (layout.find_primary_file(name) is not None or name in layout.table.variables):
             return False
 
-        # The loaders that read both let .env.local win over .env.development.
+        # `load()` lets .env.local win over .env.development, as Next.js and Bun do.
         base_file = layout.find_base_file(name)
         is_set_locally = base_file is not None and base_file.is_local
         return not (is_set_locally and yields_to_local(file))
