@@ -93,23 +93,23 @@ def test_a_forked_child_cannot_read_or_wipe_the_parents_values(make) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("kind", ["hidden", "locked"])
-def test_arena_is_zeroed_at_exit_and_on_garbage_collection(kind: str) -> None:
+def test_arena_is_overwritten_at_exit_and_on_garbage_collection(kind: str) -> None:
     """At exit seen by a function that was registered before any arena, and so runs after all of theirs."""
     out = run_python(
         f"""
         import atexit, gc
         views = []
-        atexit.register(lambda: print("at exit", any(views[1])))
+        atexit.register(lambda: print("at exit", b"needle" in bytes(views[1])))
         from factorywager.model import arena
         if {kind!r} == "locked": arena._map_secret_memory = lambda size: None
         collected, kept = arena.Arena(4096), arena.Arena(4096)
         for each in (collected, kept):
             views.append(memoryview(each._secret if each.is_secret_memory else each._locked._slab.map))
         for each in (collected, kept): each.put(memoryview(b"needle"))
-        print([any(view) for view in views])
+        print([b"needle" in bytes(view) for view in views])
         del collected, each
         gc.collect()
-        print([any(view) for view in views])
+        print([b"needle" in bytes(view) for view in views])
         """,
         {"PATH": os.environ["PATH"]},
     )
@@ -137,3 +137,19 @@ def test_cache_keeps_working_after_rlimit_memlock_is_exhausted(before: int) -> N
         {"PATH": os.environ["PATH"]},
     )
     assert out.split() == ["True", "True"]
+
+
+@pytest.mark.external
+def test_a_cached_read_after_the_arena_was_overwritten_at_exit_asks_the_store() -> None:
+    out = run_python(
+        """
+        import atexit
+        atexit.register(lambda: print(repr(secrets.get("com.example.app", "token"))))
+        from factorywager import Secrets
+        secrets = Secrets("memory", cache=600)
+        secrets.set("com.example.app", "token", "made-up")
+        secrets.get("com.example.app", "token")
+        """,
+        {"PATH": os.environ["PATH"]},
+    )
+    assert out == "'made-up'\n"

@@ -35,7 +35,7 @@ class Arena:
         self._size = size
         self._used = 0
         self._view = memoryview(bytearray())  # the pages that may be touched
-        self._finalizer = weakref.finalize(self, _zero, self._view)
+        self._finalizer = weakref.finalize(self, _overwrite, self._view)
         self._secret = _map_secret_memory(size)
         self._growth_denied = False
         if not self._grow(1):
@@ -108,7 +108,7 @@ class Arena:
         self._view = view
         self._finalizer.detach()
         # at exit, or when the arena is collected; an `atexit` function would keep it alive
-        self._finalizer = weakref.finalize(self, _zero, view)
+        self._finalizer = weakref.finalize(self, _overwrite, view)
 
 
 def _map_secret_memory(size: int) -> mmap.mmap | None:
@@ -151,6 +151,7 @@ def _replace_with_zero_pages(mapping: mmap.mmap) -> None:
     libc.mmap(address, len(mapping), mmap.PROT_READ | mmap.PROT_WRITE, flags, -1, 0)
 
 
-def _zero(view: memoryview) -> None:
+def _overwrite(view: memoryview) -> None:
+    """A `__del__` at exit may still have a `reader`. Zeros would pass for its value, but 0xFF is never UTF-8."""
     with contextlib.suppress(ValueError):  # released already
-        view[:] = bytes(len(view))
+        view[:] = b"\xff" * len(view)
