@@ -1,8 +1,9 @@
 """The asyncio API: ``from factorywager import secrets``. Methods return awaitables."""
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+import builtins
+from collections.abc import AsyncIterator, Awaitable, Coroutine, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from typing import TYPE_CHECKING, Unpack
+from typing import TYPE_CHECKING, Any, Unpack
 lazy import os
 
 from .api.arguments import MISSING, read_ref
@@ -16,26 +17,18 @@ from .model import Ref
 lazy from .api import project
 lazy from .api.migration import migrate_variables
 lazy from .api.project_options import ProjectLookupOptions, ResolveOptions
+lazy from .api.signatures import (
+    EntrySignature,
+    GetManySignature,
+    GetOrCreateSignature,
+    SetManySignature,
+    SetSignature,
+    Text,
+    VersionSignature,
+)
 lazy from .flow.asynchronous import run
-lazy from .model import Change
-
-if TYPE_CHECKING:
-    import builtins
-    from collections.abc import Awaitable, Coroutine
-    from typing import Any
-
-    from .api.signatures import (
-        EntrySignature,
-        GetManySignature,
-        GetOrCreateSignature,
-        SetManySignature,
-        SetSignature,
-        Text,
-        VersionSignature,
-    )
-    from .model import Version
-    from .model.partial_values import PartialValues
-
+lazy from .model import Change, Version
+lazy from .model.partial_values import PartialValues
 
 __all__ = [
     "AsyncSecrets",

@@ -1,5 +1,6 @@
 """The blocking API: ``from factorywager.blocking import secrets``. It never imports asyncio."""
 
+import builtins
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, Unpack
@@ -17,23 +18,18 @@ from .model import Ref
 lazy from .api import project
 lazy from .api.migration import migrate_variables
 lazy from .api.project_options import ProjectLookupOptions, ResolveOptions
-
-if TYPE_CHECKING:
-    import builtins
-
-    from .api.signatures import (
-        EntrySignature,
-        GetManySignature,
-        GetOrCreateSignature,
-        SetManySignature,
-        SetSignature,
-        Text,
-        VersionSignature,
-    )
-    from .model import Change, Version
-    from .model.partial_values import PartialValues
-    from .stores.abilities import Watch
-
+lazy from .api.signatures import (
+    EntrySignature,
+    GetManySignature,
+    GetOrCreateSignature,
+    SetManySignature,
+    SetSignature,
+    Text,
+    VersionSignature,
+)
+lazy from .model import Change, Version
+lazy from .model.partial_values import PartialValues
+lazy from .stores.abilities import Watch
 
 __all__ = [
     "FactoryWagerConfig",

@@ -119,7 +119,7 @@ def test_api_methods_expose_public_qualnames_and_return_annotations() -> None:
             assert method.__qualname__ == f"{kind.__name__}.{name}"
             returns = str(inspect.signature(method).return_annotation)
             assert "Flow" not in returns
-            assert returns.startswith("Coroutine[") is awaited
+            assert returns.startswith("collections.abc.Coroutine[") is awaited
     with pytest.raises(TypeError, match=r"^Secrets\.get\(\)"):
         Secrets("memory").get(1, 2, 3)  # type: ignore[call-arg]
     coroutine = AsyncSecrets("memory").get(SERVICE, "n")

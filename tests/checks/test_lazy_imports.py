@@ -6,6 +6,7 @@ import subprocess
 import sys
 from importlib import import_module
 from pathlib import Path
+from typing import get_type_hints
 
 import pytest
 
@@ -88,7 +89,8 @@ def _list_functions(thing: object) -> list[object]:
         return [thing] if inspect.isfunction(thing) else []
     names = [name for name in dir(thing) if name.endswith("__") or not name.startswith("_")]
     members = [getattr(thing, name, None) for name in names]
-    return [member for member in members if inspect.isfunction(member) or inspect.ismethod(member)]
+    functions = [member for member in members if inspect.isfunction(member) or inspect.ismethod(member)]
+    return [function for function in functions if function.__module__.startswith("factorywager")]
 
 
 @pytest.mark.external
@@ -102,6 +104,36 @@ def test_documented_signatures_can_be_evaluated(name: str) -> None:
         if is_own or DOCUMENTED[name] or hasattr(module, "__all__"):
             for function in _list_functions(thing):
                 assert inspect.signature(function)
+                assert isinstance(get_type_hints(function), dict)
+
+
+def _run_python(code: str) -> str:
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+@pytest.mark.external
+def test_mock_sees_that_an_unused_public_function_is_a_coroutine_function() -> None:
+    code = """
+import asyncio, factorywager, unittest.mock
+with unittest.mock.patch("factorywager.resolve", return_value="mocked"):
+    print(asyncio.run(factorywager.resolve("A")))
+"""
+    assert _run_python(code) == "mocked\n"
+
+
+@pytest.mark.external
+def test_an_apps_mock_of_entry_points_ends_with_its_patch() -> None:
+    code = """
+import unittest.mock
+from factorywager.stores.plugins import Plugins
+with unittest.mock.patch("importlib.metadata.entry_points", return_value=()) as mock:
+    Plugins("com.example.group", "plugin").list_declared()
+Plugins("com.example.group", "plugin").list_declared()
+print(mock.call_count)
+"""
+    assert _run_python(code) == "1\n"
 
 
 def test_each_import_in_a_function_says_why() -> None:

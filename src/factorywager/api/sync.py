@@ -1,6 +1,6 @@
 """`SyncBase`: the library's equivalent of `fw store sync`, which keeps one service in sync with another store."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Unpack
 
 from factorywager.errors import ArgumentTypeError, ArgumentValueError
 from factorywager.flow import Flow
@@ -10,13 +10,10 @@ from .arguments import read_name
 from .configuration import ServiceBoundBase
 from .results import SyncPlan
 from .secrets_base import SecretsBase
+lazy from .signatures import SyncPermissions
 
 if TYPE_CHECKING:
-    from typing import Unpack
-
     from factorywager.addons.sync.library import ServiceSync
-
-    from .signatures import SyncPermissions
 
 
 class SyncBase(ServiceBoundBase):

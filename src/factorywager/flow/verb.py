@@ -3,7 +3,7 @@
 import functools
 from collections.abc import Callable, Coroutine
 from types import FunctionType
-from typing import Any, Concatenate, overload
+from typing import Any, Concatenate, get_args, get_origin, overload
 lazy from annotationlib import Format, get_annotations
 lazy from inspect import markcoroutinefunction
 
@@ -80,17 +80,21 @@ def _copy_for_facade(
     clone.__kwdefaults__ = method.__kwdefaults__
     clone.__qualname__ = f"{facade.__name__}.{name}"
     clone.__module__ = facade.__module__
-    clone.__annotate__ = lambda _format: _annotate_for_facade(method, facade)
+    clone.__annotate__ = functools.partial(_annotate_for_facade, method, facade)
     return clone  # type: ignore[no-any-return]
 
 
-def _annotate_for_facade(method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous]) -> dict[str, str]:
-    """Return a verb's annotations with the facade's return type. They are text, since many types are never imported."""
-    annotations = get_annotations(method, format=Format.STRING)
-    returns = annotations.get("return", "")
-    if returns.startswith("Flow[") and returns.endswith("]"):
+def _annotate_for_facade(method: Callable[..., Any], facade: type, form: int) -> dict[str, Any]:
+    """Return a verb's annotations, with the facade's return type in place of `Flow`."""
+    annotations = get_annotations(method, format=Format(form))
+    returns = annotations.get("return")
+    is_async = issubclass(facade, Asynchronous)
+    if isinstance(returns, str):
         value = returns.removeprefix("Flow[").removesuffix("]")
-        annotations["return"] = f"Coroutine[Any, Any, {value}]" if issubclass(facade, Asynchronous) else value
+        annotations["return"] = f"Coroutine[Any, Any, {value}]" if is_async else value
+    elif get_origin(returns) is Flow:
+        (kind,) = get_args(returns)
+        annotations["return"] = Coroutine[Any, Any, kind] if is_async else kind  # type: ignore[valid-type]
     return annotations
 
 

@@ -1,13 +1,10 @@
 """`Info`, `Foreign`, `Version`, `Change` and its kinds: an entry's metadata, without its value."""
 
 from enum import StrEnum
-from typing import TYPE_CHECKING
+lazy import datetime
 
 from .named_tuple import NamedTuple
 from .ref import Ref
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 
 class Info(NamedTuple):
@@ -21,9 +18,9 @@ class Info(NamedTuple):
     service: str
     name: str
     store: str
-    created: datetime | None = None
-    modified: datetime | None = None
-    expires: datetime | None = None
+    created: datetime.datetime | None = None
+    modified: datetime.datetime | None = None
+    expires: datetime.datetime | None = None
 
 
 class Foreign(NamedTuple):
@@ -41,8 +38,8 @@ class Foreign(NamedTuple):
     name: str
     store: str
     handle: str
-    created: datetime | None = None
-    modified: datetime | None = None
+    created: datetime.datetime | None = None
+    modified: datetime.datetime | None = None
 
     @property
     def ref(self) -> Ref:
@@ -60,7 +57,7 @@ class Version(NamedTuple):
     """
 
     number: int
-    written: datetime | None
+    written: datetime.datetime | None
     current: bool
 
 

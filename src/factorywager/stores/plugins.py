@@ -5,7 +5,7 @@ Reading packages' metadata costs more than a whole `get`, so a built-in name is 
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
-lazy from importlib.metadata import entry_points
+lazy import importlib.metadata
 
 from factorywager.errors import UnavailableError
 
@@ -66,4 +66,4 @@ class Plugins:
         return UnavailableError(f"the {self.kind} {name!r} {problem}", hint=hint)
 
     def _points(self) -> Sequence[EntryPoint]:
-        return tuple(entry_points(group=self.group))
+        return tuple(importlib.metadata.entry_points(group=self.group))

@@ -14,7 +14,7 @@ from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from typing import Final, NamedTuple
 from urllib.parse import unquote_to_bytes, urlsplit
-lazy from urllib.request import getproxies, proxy_bypass
+lazy import urllib.request
 
 from factorywager.errors import ArgumentValueError
 
@@ -56,7 +56,7 @@ def find_proxy(host: str, port: int, *, use_system_proxy: bool) -> Proxy | None:
     """
     url, no_proxy = read_proxy_variables(os.environ)
     if url is None and use_system_proxy and sys.platform in ("darwin", "win32"):
-        url = None if proxy_bypass(host) else getproxies().get("https")
+        url = None if urllib.request.proxy_bypass(host) else urllib.request.getproxies().get("https")
     if not url or matches_no_proxy(host, port, no_proxy) or (not use_system_proxy and is_localhost(host)):
         return None
     return parse_proxy_url(url, "HTTPS_PROXY")

@@ -87,7 +87,11 @@ def _signature(name: str, found: Any) -> str:
     signature = inspect.signature(found, annotation_format=Format.STRING)
     text = re.sub(r"'([^',]+(?:, [^',]+)*)'", r"\1", str(signature))  # annotations are strings
     text = _MISSING.sub(" = …", re.sub(r"\(self\b(?:, )?", "(", text))
-    text = text.replace("SecretsBase", "Secrets | AsyncSecrets").replace("builtins.", "").replace("project.", "")
+    text = (
+        text.replace("SecretsBase", "Secrets | AsyncSecrets")
+        .replace("builtins.", "")
+        .replace("datetime.datetime", "datetime")
+    )
     if inspect.isclass(found):
         text = text.removesuffix(" -> None")
     if inspect.iscoroutinefunction(found) or " -> Coroutine[" in text:

@@ -3,7 +3,7 @@
 import time
 from collections.abc import Iterator, Sequence
 from typing import IO, Any, Final, NamedTuple
-lazy from tempfile import SpooledTemporaryFile, gettempdir
+lazy import tempfile
 
 from factorywager.errors import CorruptError
 from factorywager.model import Ref
@@ -42,7 +42,7 @@ class FullVaultEntries(VaultEntries):
         Raises:
             StorageFullError: there is no room for the copy.
         """
-        spool = SpooledTemporaryFile(_MAX_SPOOL_MEMORY)  # noqa: SIM115 - `_read_spool` closes it
+        spool = tempfile.SpooledTemporaryFile(_MAX_SPOOL_MEMORY)  # noqa: SIM115 - `_read_spool` closes it
         spooled: list[_SpooledEntry] = []
         try:
             with self._engine.reading():
@@ -56,7 +56,7 @@ class FullVaultEntries(VaultEntries):
             spool.seek(0)
         except OSError as error:
             spool.close()
-            raise DEFAULT_FILE_ERRORS.translate(error, gettempdir(), "write to") from None
+            raise DEFAULT_FILE_ERRORS.translate(error, tempfile.gettempdir(), "write to") from None
         except BaseException:
             spool.close()
             raise

@@ -13,8 +13,8 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
+lazy import tempfile
 lazy from shutil import rmtree
-lazy from tempfile import gettempdir
 
 from factorywager.errors import PlatformError
 from factorywager.model.paths import identify_path
@@ -173,7 +173,7 @@ class FolderFiles:
         name = (_PREFIX + os.urandom(5).hex())[:_NAME_LENGTH]
         # `partial` resolves the lazy names now. The process that removes the folder must import nothing (`child`).
         if base is None and sys.platform == "darwin":
-            self._path = os.path.join(identify_path(gettempdir()), name)
+            self._path = os.path.join(identify_path(tempfile.gettempdir()), name)
             self._begin(partial(ram_disk.remove, self._path))
             try:
                 ram_disk.mount(self._path)

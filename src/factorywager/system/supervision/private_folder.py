@@ -2,7 +2,7 @@
 
 import sys
 from typing import TYPE_CHECKING, Protocol
-lazy from tempfile import gettempdir
+lazy import tempfile
 
 from factorywager.errors import PlatformError
 
@@ -46,4 +46,4 @@ def open_private_folder(
 
         return WindowsFolder()
     else:
-        return FolderFiles(base=gettempdir())
+        return FolderFiles(base=tempfile.gettempdir())
