@@ -38,7 +38,7 @@ class ValueOutcome(NamedTuple):
         problem: the reason why there is no value, as a clause without any part of a value.
         error: the source's own error, if it failed.
         is_from_env_source: whether the chain's ``env`` source has read the value from the variable itself.
-        is_ciphertext: whether it failed because the value is dotenvx's ciphertext; see `stored_ciphertext`.
+        is_ciphertext: whether it failed because the value is ciphertext or a call; see `stored_ciphertext`.
     """
 
     declaration: Declaration

@@ -1,4 +1,4 @@
-"""Keep a stored ciphertext of dotenvx 3 from a program. `fw import` of version 2.0.0 took it for the secret."""
+"""Keep a stored ciphertext of dotenvx 3, or call of varlock, from a program. `fw import` 2.0.0 took it for a secret."""
 
 import os
 from collections.abc import Sequence
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from factorywager.errors import BestPracticeWarning, CorruptError, warn
 from factorywager.model.paths import format_path
 from factorywager.model.shell import quote_argument
+lazy from factorywager.formats import varlock
 
 from .dotenv.syntax.file_names import is_dotenv_name, is_example
 from .dotenv.syntax.lines import index_lines
@@ -38,9 +39,44 @@ def reject_ciphertexts(
     if passed:
         warn(f"only dotenvx can read {', '.join(passed)}: {error.message}; {error.hint}", BestPracticeWarning)
 
+    return _fail([outcome for outcome in stored if outcome.name not in passed], error)
+
+
+def reject_calls(resolver: Resolver, outcomes: Sequence[ValueOutcome]) -> dict[str, ValueOutcome]:
+    """Return the failures that replace those outcomes whose values are calls of varlock, and wipe those values.
+
+    varlock takes a variable of its environment literally, so no program can use one.
+    """
+    failures: dict[str, ValueOutcome] = {}
+    for outcome in filter(resolver.dotenv.is_stored, outcomes):
+        if outcome.value is None or outcome.declaration.file is not None:
+            continue
+        # Only an import has stored calls.
+        if outcome.name not in resolver.dotenv.layout_by_variable or outcome.status is ValueStatus.DEFAULTED:
+            continue
+        if varlock.is_stored_call(outcome.value.reveal(), _read_schemas(resolver, outcome.name)):
+            hint = _advise_on_call(resolver, outcome.name)
+            failures |= _fail([outcome], CorruptError("found a function call of varlock instead of a value", hint=hint))
+    return failures
+
+
+def _read_schemas(resolver: Resolver, name: str) -> str:
+    """Return the text of varlock's schemas in the project's folder, and beside a variable's imported files."""
+    layout = resolver.dotenv.layout_by_variable[name]
+    folders = {resolver.project.directory, *(os.path.dirname(layout.resolve_path(file)) for file in layout.table.files)}
+    return "\n".join(read_text(os.path.join(folder, varlock.SCHEMA_NAME)) for folder in folders)
+
+
+def _advise_on_call(resolver: Resolver, name: str) -> str:
+    advice = f"run `{format_project_command(resolver, 'set', name)}` to store the real value"
+    undo = HintBuilder(resolver.settings).format_store_command("import", "--undo", "--all")
+    return f"{advice}, or `{undo}` to put the call back, and import again"
+
+
+def _fail(outcomes: Sequence[ValueOutcome], error: CorruptError) -> dict[str, ValueOutcome]:
     failures = {}
-    for outcome in stored:
-        if outcome.value is not None and outcome.name not in passed:
+    for outcome in outcomes:
+        if outcome.value is not None:
             outcome.value.wipe()
             failures[outcome.name] = outcome._replace(
                 status=ValueStatus.FAILED, value=None, problem=error.message, error=error, is_ciphertext=True

@@ -3,7 +3,7 @@
 import pytest
 
 from factorywager.detection.indirect_values import describe_indirect_value
-from factorywager.formats import dotenv, sops
+from factorywager.formats import dotenv, sops, varlock
 from harness.isolated import Isolated
 from harness.parts import node_home
 from harness.writers import peer
@@ -11,6 +11,7 @@ from harness.writers import peer
 from .workshop import SECRET, import_files, read, run_env
 
 _SCHEMA = "# @defaultRequired=false\n# ---\nDB_PASSWORD=\n"
+_PLUGIN_SCHEMA = f"# @plugin(./own.js)\n{_SCHEMA}"
 
 
 @pytest.mark.parametrize(
@@ -49,9 +50,45 @@ def test_a_password_with_parentheses_moves_without_varlock(command, files):
     assert run_env(command)["DB_PASSWORD"] == "hunter(2024)"
 
 
+@pytest.mark.parametrize(
+    ("value", "schemas"),
+    [
+        ('bwp("x")', [_SCHEMA, _PLUGIN_SCHEMA]),
+        ('jsonKey($CONFIG, "db.password")', [_SCHEMA, _PLUGIN_SCHEMA]),
+        ("randomHex(32)", [_SCHEMA, _PLUGIN_SCHEMA]),
+        ('ownPlugin("db")', [_PLUGIN_SCHEMA]),
+        ("hunter(2024)", []),
+        ("secret(2024)", []),
+        ("xK9($fj2!Lq)", []),
+    ],
+)
+def test_a_stored_value_is_a_call_only_under_a_schema_that_may_know_it(value, schemas):
+    assert [schema for schema in ("", _SCHEMA, _PLUGIN_SCHEMA) if varlock.is_stored_call(value, schema)] == schemas
+
+
+@pytest.mark.parametrize("call", ['bwp("x")', "randomHex(32)"])
+def test_check_and_run_reject_a_stored_call_but_no_password(command, call):
+    import_files(command, {".env": f"DB_PASSWORD={SECRET}\n", ".env.schema": _SCHEMA})
+    command.fw("set DB_PASSWORD --yes", stdin=call)  # as the import of 2.0.0 did
+    for line in ("check", "run -- true", "export --secrets --format json"):
+        done = command.fw(line, status=14)
+        assert "`fw set DB_PASSWORD`" in done.unwrapped
+        assert call not in done.output
+    assert command.fw("get DB_PASSWORD").text.strip() == call
+    command.fw("run -- true", env={"DB_PASSWORD": call})
+
+    command.fw("set DB_PASSWORD --yes", stdin="hunter(2024)")
+    assert run_env(command)["DB_PASSWORD"] == "hunter(2024)"
+    command.fw("check")
+
+
 def test_run_leaves_a_call_to_varlock(command):
     import_files(command, {".env": f"HOST=if(true, a, b)\nNAME='a(b)'\nAPI_TOKEN={SECRET}\n", ".env.schema": _SCHEMA})
     assert run_env(command) == {"NAME": "a(b)", "API_TOKEN": SECRET}
+
+    with (command.directory / ".env").open("a") as file:
+        file.write("API_TOKEN=randomHex(32)\n")
+    assert run_env(command) == {"NAME": "a(b)"}
 
 
 @pytest.mark.long
@@ -74,7 +111,7 @@ def test_varlock_resolves_its_calls_after_an_import_and_its_export_is_piped_with
 
         machine.directory = machine.home / "file"
         machine.check("fw", "import", "--all")
-        assert 'DB_PASSWORD="a1"' in machine.check("fw", "run", "--", *varlock.split())
+        assert "DB_PASSWORD='a1'" in machine.check("fw", "run", "--", *varlock.split())
 
 
 @pytest.mark.parametrize(
