@@ -233,6 +233,7 @@ def test_reuse_earlier_entries_picks_a_legacy_name_only_if_no_other_value_uses_i
         return {"A": "db-key"}
 
     monkeypatch.setattr("factorywager.migration.commands.init.find_legacy_names", find_legacy_names)
+    monkeypatch.setattr("factorywager.project.legacy_names.find_legacy_names", find_legacy_names)
     source = parse_value_file((A + B).encode(), ".env", {})
     chosen = [ChosenValue(source, source.values[0], "current"), ChosenValue(source, source.values[1], other_entry)]
     renamed = run(reuse_earlier_entries(Mock(), "shop", chosen, {"B"}))
