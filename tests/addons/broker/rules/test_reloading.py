@@ -98,9 +98,17 @@ def test_removed_rule_is_dropped_without_waiting_for_a_request(
     eventually(lambda: not credentials.get_cached()[0].requests, "the rule is gone")
 
 
+def _lose_reader_module(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the first use of the lazy name fail, as after an upgrade. An earlier test may have resolved it."""
+    monkeypatch.setattr(
+        "factorywager.addons.broker.project_credentials.ProjectReader",
+        Mock(side_effect=ModuleNotFoundError),
+    )
+
+
 def test_import_error_on_reload_blocks_secrets_until_a_reload_succeeds(broker: Running, upstream: Upstream) -> None:
     with pytest.MonkeyPatch.context() as upgrade:
-        upgrade.setitem(sys.modules, ProjectReader.__module__, None)
+        _lose_reader_module(upgrade)
         _allow(API, OTHER)
         for host, path, headers in ((API, "/user", _KEY), (API, "/new", _KEY), (OTHER, "/", {})):
             answer = broker.ask("GET", path, headers, host=host)
@@ -192,7 +200,7 @@ def test_failed_reload_keeps_the_current_rules_unless_they_may_have_changed(
     status: int,
 ) -> None:
     credentials._handover["history"][1].extend(other_states)
-    monkeypatch.setitem(sys.modules, ProjectReader.__module__, None)
+    _lose_reader_module(monkeypatch)
     assert "cannot reload its rules" in broker.ask("GET", "/new", _KEY).reason
     assert broker.ask("GET", "/user", _KEY).status == 200
     _MANIFEST.unlink()
