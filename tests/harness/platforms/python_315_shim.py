@@ -29,8 +29,9 @@ def compile_with_lazy_imports(source, filename, mode, flags=0, *arguments, **opt
     import re
 
     data = source.encode() if isinstance(source, str) else source
-    # A test that reads a syntax tree looks for import statements.
-    replacement = rb"\1\2" if flags & _ONLY_AST else rb'\1__lazy_import__(r"""\2 """)'
+    # A test that reads a syntax tree looks for import statements. But pytest, which names the file, runs its trees.
+    is_only_read = flags & _ONLY_AST and filename == "<unknown>"
+    replacement = rb"\1\2" if is_only_read else rb'\1__lazy_import__(r"""\2 """)'
     return _compile(re.sub(_LAZY_IMPORT, replacement, data), filename, mode, flags, *arguments, **options)
 
 
