@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import AccessDeniedError, AuthenticationError, CorruptError, NotFoundError
 from factorywager.flow.blocking import run
-from factorywager.middleware.audit import checkpoints, pruning, switching, writing
+from factorywager.middleware.audit import checkpoints, pruning, recorder, switching, writing
 from factorywager.middleware.audit.format import note
 from factorywager.middleware.audit.format.ratchet import first_step
 from factorywager.middleware.audit.format.record import INITIAL_MAC
@@ -187,6 +187,7 @@ def test_prune_and_compress_fail_if_a_segment_cannot_be_deleted(monkeypatch: pyt
     directory = turned_on()
     write(60)
     seed = run(switching.read_seed(operations(), state()))
+    recorder.get_active_log(str(directory)).close()  # that read has opened a segment, which Windows could not delete
     old = pruning.find_prunable(str(directory), seed, time.time() + 1)
     with monkeypatch.context() as disk:
         disk.setattr(os, "unlink", _refuse)

@@ -63,9 +63,11 @@ def _quiet() -> core.BaseOperations:
 
 def write(number: int, log: AuditLog | None = None) -> None:
     """Record that many made-up reads."""
-    log = log or AuditLog(switching.get_log_directory())
+    writer = log or AuditLog(switching.get_log_directory())
     for at in range(number):
-        run(log.write([read_of(at)]))
+        run(writer.write([read_of(at)]))
+    if log is None:
+        writer.close()  # Windows cannot delete an open segment
 
 
 def read_of(number: int) -> RecordDraft:
