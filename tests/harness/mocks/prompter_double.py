@@ -66,8 +66,8 @@ class Exchange:
     def receive(self, text: str) -> None:
         fields = dict(line.split("=", 1) for line in text.splitlines() if "=" in line)
         peer = int.from_bytes(base64.b64decode(fields["public"]), "big")
-        # gcr drops leading zeros here (egg-dh.c): about one exchange in 256 differs from what RFC 2631 would pad
-        shared = pow(peer, self._private, _PRIME).to_bytes(_PRIME_BYTES, "big").lstrip(b"\0")
+        # gcr keeps leading zeros here; without them, about one exchange in 256 fails
+        shared = pow(peer, self._private, _PRIME).to_bytes(_PRIME_BYTES, "big")
         self._key = HKDF(SHA256(), 16, salt=None, info=b"").derive(shared)
 
     def send(self, text: str) -> str:
