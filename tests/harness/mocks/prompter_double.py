@@ -56,7 +56,7 @@ class Exchange:
     """One side of gcr's secret exchange."""
 
     def __init__(self) -> None:
-        self._private = secrets.randbelow(_PRIME - 3) + 2
+        self._private = _generate_private_key()
         self._key = b""
 
     def begin(self) -> str:
@@ -66,8 +66,9 @@ class Exchange:
     def receive(self, text: str) -> None:
         fields = dict(line.split("=", 1) for line in text.splitlines() if "=" in line)
         peer = int.from_bytes(base64.b64decode(fields["public"]), "big")
-        # gcr keeps leading zeros here; without them, about one exchange in 256 fails
-        shared = pow(peer, self._private, _PRIME).to_bytes(_PRIME_BYTES, "big")
+        # The daemon drops the shared secret's leading zeros when it unlocks, and keeps them when it creates a keyring.
+        while (shared := pow(peer, self._private, _PRIME).to_bytes(_PRIME_BYTES, "big"))[0] == 0:
+            self._private = _generate_private_key()
         self._key = HKDF(SHA256(), 16, salt=None, info=b"").derive(shared)
 
     def send(self, text: str) -> str:
@@ -77,6 +78,10 @@ class Exchange:
         encryptor = Cipher(algorithms.AES(self._key), modes.CBC(vector)).encryptor()
         sealed = encryptor.update(padded) + encryptor.finalize()
         return f"{self.begin()}secret={_base64(sealed)}\niv={_base64(vector)}\n"
+
+
+def _generate_private_key() -> int:
+    return secrets.randbelow(_PRIME - 3) + 2
 
 
 def _base64(data: bytes) -> str:
@@ -104,8 +109,8 @@ class PrompterDouble:
             case str(interface), "BeginPrompting" if interface == _PROMPTER:
                 (callback,) = message.body
                 self._connection.send(new_method_return(message))
-                exchange = self._exchanges[callback] = Exchange()
-                self._ready(message, callback, "", {}, exchange.begin())
+                self._exchanges[callback] = Exchange()
+                self._ready(message, callback, "", {}, "")  # the daemon begins the exchange, so our key can suit its
             case str(interface), "PerformPrompt" if interface == _PROMPTER:
                 self._perform(message)
             case str(interface), "StopPrompting" if interface == _PROMPTER:
