@@ -1,4 +1,7 @@
-"""The pytest plugin. It imports nothing until one of its fixtures is used."""
+"""The pytest plugin. It imports nothing until one of its fixtures is used.
+
+pytest reads every name of a plugin, which would resolve a `lazy` import.
+"""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -6,11 +9,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-lazy from factorywager.model.settings import Settings
-
-lazy from .isolation import IsolatedSecrets, isolated
-
 if TYPE_CHECKING:
+    from .isolation import IsolatedSecrets
     from .secret_service import FakeSecretService, Personality
 
 
@@ -24,6 +24,8 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
     with ExitStack() as stack:
 
         def start(personality: Personality | None = None) -> FakeSecretService:
+            from factorywager.model.settings import Settings  # noqa: PLC0415 - see the module's docstring
+
             from .secret_service import GNOME_KEYRING, FakeSecretService  # noqa: PLC0415 - the `testing` extra
 
             fake = stack.enter_context(FakeSecretService(personality or GNOME_KEYRING))
@@ -36,12 +38,14 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
 
 
 @pytest.fixture
-def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator["IsolatedSecrets"]:  # noqa: UP037 - pytest 8 would import it
+def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator["IsolatedSecrets"]:  # noqa: UP037 - pytest 8 evaluates it
     """Redirect all use of FactoryWager to one in-memory store until the test ends. The keyring is not touched.
 
     Child processes get an empty vault in pytest's temporary directory instead; see `IsolatedSecrets`. For another
     scope, use `factorywager.testing.isolated` in your own fixture.
     """
+    from .isolation import isolated  # noqa: PLC0415 - see the module's docstring
+
     try:
         with isolated(tmp_path_factory.mktemp("secrets") / "vault") as isolated_store:
             yield isolated_store

@@ -124,6 +124,7 @@ def test_it():
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 @pytest.mark.parametrize("code", [PLUGGED, UNUSED], ids=["used", "unused"])
 def test_pytest_plugin_provides_its_fixture_and_imports_lazily(code: str, tmp_path: Path) -> None:
     """pytest finds the plugin by its entry point. Unless a test uses the fixture, only the plugin is imported."""
