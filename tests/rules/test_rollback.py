@@ -166,7 +166,9 @@ def test_a_stored_copy_does_not_bring_the_old_value_back(alice, has_copied):
     assert bob.fw(f"export --secrets --format json {PRODUCTION}").json() == {"API_KEY": NEW}
 
     bob.fw(f"set API_KEY {PRODUCTION} --yes", stdin=OTHER)
-    assert start(bob)[0] == OTHER
+    value, warning = start(bob)
+    assert value == OTHER
+    assert "differs from the team's value" in " ".join(warning.split())
 
 
 def test_another_teams_file_on_the_main_branch_replaces_nothing(alice):
@@ -315,3 +317,278 @@ def test_trust_ends_the_warning_after_a_revert(alice, server):
     assert "fw team trust" in start(server)[1]
     server.fw("team trust --yes")
     assert start(server) == (LIVE, "")
+
+
+# --- a secret that the commit's team file lacks ---------------------------------------------------
+
+
+@pytest.fixture
+def spared(alice):
+    """A server at ``v1``, where only development has SESSION_SECRET, so that it is ``required = ["default"]``."""
+    with (alice.directory / ".env").open("a") as file:
+        file.write(f"SESSION_SECRET={OTHER}\n")
+    for line in ("import --yes .env", "team push SESSION_SECRET", "team restrict production"):
+        alice.fw(line)
+    assert 'required = ["default"]' in (alice.directory / "factorywager.toml").read_text()
+    user = add_server(alice, PRODUCTION)
+    tag(alice)
+    user.clone()
+    return user
+
+
+def add_session(alice):
+    alice.fw(f"set SESSION_SECRET --store team {PRODUCTION} --yes", stdin=NEW)
+    alice.share()
+
+
+def delete_session(alice):
+    alice.fw(f"delete SESSION_SECRET --store team {PRODUCTION} --yes")
+    alice.share()
+
+
+def read_session(user):
+    done = user.fw(f"run {PRODUCTION} -- sh -c", 'echo "${SESSION_SECRET-unset}"')
+    return done.text.strip(), done.unwrapped if done.err else ""
+
+
+def test_a_rollback_keeps_a_secret_that_main_has_added(alice, spared):
+    assert read_session(spared) == ("unset", "")
+    add_session(alice)
+    spared.git("pull -q")
+    spared.fw(f"setup {PRODUCTION}")
+    roll_back(spared)
+    assert read_session(spared) == (NEW, "")
+    assert spared.fw(f"export --secrets --format json {PRODUCTION}").json() == {"API_KEY": LIVE, "SESSION_SECRET": NEW}
+    assert "on origin/main" in spared.fw(f"project explain SESSION_SECRET {PRODUCTION}").text.splitlines()[0]
+    spared.fw(f"check {PRODUCTION}")
+    assert "session-secret" in spared.fw(f"list {PRODUCTION}").text
+
+    # As on main, it wins over development's value, whether that is stored or typed.
+    roll_back(alice)
+    for line in ("", f"SESSION_SECRET={OTHER}\n"):
+        with (alice.directory / ".env").open("a") as file:
+            file.write(line)
+        assert read_session(alice) == (NEW, "")
+        assert alice.fw("run --profile default,production -- printenv SESSION_SECRET").text.strip() == NEW
+
+
+def test_an_addition_does_not_bring_a_deleted_secret_back(alice, spared):
+    add_session(alice)
+    spared.git("pull -q")
+    assert read_session(spared) == (NEW, "")
+    delete_session(alice)
+    spared.git("fetch -q")
+    for commit in ("v1", "origin/main"):  # its own main still has the value
+        spared.git("checkout -q", commit)
+        assert read_session(spared) == ("unset", "")
+
+    alice.fw(f"set SESSION_SECRET --store team {PRODUCTION} --yes", stdin=LIVE)
+    alice.share()
+    spared.git("fetch -q")
+    assert read_session(spared) == (LIVE, "")
+
+    alice.git("checkout -q -b topic")
+    delete_session(alice)
+    spared.git("fetch -q")
+    spared.git("checkout -q topic")
+    assert read_session(spared) == ("unset", "")
+
+
+def revert(alice):
+    alice.git("revert --no-edit HEAD")
+    alice.git("push -q")
+
+
+@pytest.mark.parametrize("has_diverged", [False, True])
+def test_a_stale_main_branch_does_not_bring_a_reverted_addition_back(alice, spared, has_diverged):
+    add_session(alice)
+    spared.git("pull -q")
+    revert(alice)
+    if has_diverged:
+        spared.git("commit -q --allow-empty -m local")
+    roll_back(spared)
+    assert read_session(spared) == ("unset", "")
+
+
+def test_a_stale_main_branch_does_not_bring_a_reverted_rotation_back(alice, server):
+    rotate(alice)
+    server.git("pull -q")
+    revert(alice)
+    roll_back(server)
+    assert start(server) == (LIVE, "")
+
+
+def test_a_diverged_main_branch_still_replaces_a_value(alice):
+    tag(alice)
+    alice.git("commit -q --allow-empty -m pushed")
+    alice.git("push -q")
+    alice.git("reset -q --hard v1")
+    alice.push_value(NEW)
+    alice.git("commit -qam unpushed")
+    roll_back(alice)
+    assert start(alice) == (NEW, "")
+
+
+@pytest.fixture
+def optional(alice):
+    """Alice, whose main branch declares an optional SESSION_SECRET without a value, also at ``v1``."""
+    with (alice.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write("\n[secrets.SESSION_SECRET]\nrequired = false\n")
+    tag(alice)
+    return alice
+
+
+def test_a_stale_main_branch_adds_nothing_for_a_key_that_is_newer_than_the_commit(optional):
+    optional.fw("team restrict production")
+    optional.share()
+    optional.git("push -qf origin HEAD:refs/tags/v1")
+    server = add_server(optional, PRODUCTION)
+    optional.share()
+    add_session(optional)
+    server.clone()
+    revert(optional)
+    roll_back(server)
+    assert read_session(server) == ("unset", "")
+
+
+def test_an_outsider_gets_no_value_or_warning_before_the_restriction(optional):
+    bob = add_server(optional, name="bob")
+    optional.fw("set SESSION_SECRET --store team --yes", stdin=OTHER)
+    optional.share()
+    optional.git("push -qf origin HEAD:refs/tags/v1")
+    optional.fw("team restrict production")
+    add_session(optional)
+    bob.clone()
+    roll_back(bob)
+    assert read_session(bob) == ("unset", "")
+    done = bob.fw("run --profile default,production -- printenv SESSION_SECRET")
+    assert (done.text.strip(), done.err) == (OTHER, "")
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_a_value_that_the_commits_pattern_rejects_stops_until_the_declaration_is_mains(optional, is_replaced):
+    manifest = optional.directory / "factorywager.toml"
+    declared = manifest.read_text()
+    manifest.write_text(f'{declared}pattern = "other.*"\n')
+    if is_replaced:
+        optional.fw(f"set SESSION_SECRET --store team {PRODUCTION} --yes", stdin=OTHER)
+    optional.share()
+    optional.git("tag -f v1")
+    manifest.write_text(declared)
+    add_session(optional)
+
+    optional.git("checkout -q v1")
+    said = optional.fw(f"run {PRODUCTION} -- true", status=14).unwrapped
+    assert "copy the declaration of SESSION_SECRET from origin/main's manifest" in said
+    manifest.write_text(declared)
+    assert read_session(optional) == (NEW, "")
+
+
+def test_a_secret_that_main_has_added_and_renamed_stays_unset(optional):
+    add_session(optional)
+    optional.fw(f"rename SESSION_SECRET TOKEN --store team {PRODUCTION} --yes")
+    optional.share()
+    roll_back(optional)
+    assert read_session(optional)[0] == "unset"
+
+
+def test_a_revert_on_a_branch_or_a_servers_own_line_yields_to_mains_addition(alice, spared):
+    add_session(alice)
+    spared.git("pull -q")
+    spared.fw(f"setup {PRODUCTION}")
+    spared.git("checkout -q -b topic")
+    spared.git("revert --no-edit HEAD")
+    assert read_session(spared) == (NEW, "")
+
+    with (spared.directory / ".env").open("a") as file:
+        file.write(f"SESSION_SECRET={OTHER}\n")
+    for commit in ("main", "v1"):
+        spared.git("checkout -q", commit)
+        assert read_session(spared)[0] == NEW
+
+
+def test_a_rollback_past_required_false_stops_until_the_declaration_is_mains(alice, spared):
+    shutil.copy(alice.directory / ".env", spared.directory)
+    manifest = alice.directory / "factorywager.toml"
+    listed = 'required = ["default"]'
+    manifest.write_text(manifest.read_text().replace(listed, f"{listed}, profile.production.required = false"))
+    alice.share()
+    roll_back(spared)
+    assert "profile.production.required = false" in spared.fw(f"run {PRODUCTION} -- true", status=3).unwrapped
+    shutil.copy(manifest, spared.directory)
+    assert read_session(spared) == ("unset", "")
+
+
+def test_a_value_on_a_deleted_branch_causes_no_warning(optional):
+    optional.git("checkout -q -b topic")
+    optional.fw(f"set SESSION_SECRET --store team {PRODUCTION} --yes", stdin=NEW)
+    for line in ("commit -qam change", "checkout -q main", "branch -qD topic"):
+        optional.git(line)
+    assert read_session(optional) == ("unset", "")
+    assert "warning" not in optional.fw(f"check {PRODUCTION}").err
+
+
+def test_an_own_value_causes_no_warning_where_only_main_has_the_secret(optional):
+    add_session(optional)
+    optional.git("checkout -q -b topic v1")
+    optional.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=OTHER)
+    assert read_session(optional) == (OTHER, "")
+    assert "warning" not in optional.fw(f"check {PRODUCTION}").err
+
+
+def test_an_outdated_copy_yields_where_only_main_has_the_secret(optional):
+    bob = add_server(optional, name="bob")
+    optional.share()
+    optional.git("push -qf origin HEAD:refs/tags/v1")
+    add_session(optional)
+    bob.clone()
+    bob.fw(f"team pull SESSION_SECRET {PRODUCTION}")
+    optional.fw(f"set SESSION_SECRET --store team {PRODUCTION} --yes", stdin=OTHER)
+    optional.share()
+    roll_back(bob)
+    assert read_session(bob) == (OTHER, "")
+
+
+@pytest.mark.parametrize("development_store", [None, "", "--store team"])
+def test_a_change_of_a_secret_that_only_main_has_advises_the_merge(optional, development_store):
+    if development_store is not None:
+        optional.fw(f"set SESSION_SECRET {development_store} --yes", stdin=OTHER)
+        optional.git("commit -qam development --allow-empty")
+        optional.git("tag -f v1")
+    add_session(optional)
+    optional.git("checkout -q -b topic v1")
+    for command in ("delete", "delete --store team", "rotate"):
+        said = optional.fw(f"{command} SESSION_SECRET --yes {PRODUCTION}", status=3).unwrapped
+        assert "run `git merge origin/main`" in said
+        assert "is stored in" not in said
+
+    optional.git("merge -q origin/main")
+    optional.fw(f"delete SESSION_SECRET --store team --yes {PRODUCTION}")
+
+
+def test_another_teams_file_on_the_main_branch_adds_nothing(alice):
+    with (alice.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write("\n[secrets.SESSION_SECRET]\nrequired = false\n")
+    server = add_server(alice)
+    tag(alice)
+    file = alice.directory / "factorywager.team"
+    lines = decode_team_file(file.read_bytes()).lines
+    (old,) = (line for names, group in lines.items() if names[0].endswith("/production") for line in group if line.at)
+    key = new_key()
+    added = old._replace(names=(old.names[0], "session-secret"), identity="0" * 12, replaces=())
+    contents = TeamFileContents((), {}).with_lines([encrypt_line(added, memoryview(OTHER.encode()), key)])
+    file.write_bytes(encode_team_file(encrypt_keys_to_members(contents, [key], lines["server",])))
+    alice.share()
+
+    server.clone()
+    roll_back(server)
+    assert read_session(server) == ("unset", "")
+
+
+def test_an_unpushed_revert_on_main_does_not_bring_a_replaced_value_back(alice):
+    tag(alice)
+    rotate(alice)
+    alice.git("revert --no-edit HEAD")
+    assert start(alice)[0] == NEW
+    roll_back(alice)
+    assert start(alice)[0] == NEW

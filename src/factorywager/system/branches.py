@@ -114,6 +114,24 @@ def list_long_branches(top: str) -> list[Branch]:
     return [Branch(top, ref, ref in main_refs) for ref in dict.fromkeys(target or ref for ref, target, _ in rows)]
 
 
+def list_current_mains(top: str) -> list[Branch]:
+    """Return the main branches, except local ones that another is ahead of: the latest fetched one first."""
+    branches = {branch.ref: branch for branch in list_long_branches(top) if branch.is_main}
+    if len(branches) < 2:
+        return list(branches.values())
+    output = run_git(top, "for-each-ref", "--sort=-committerdate", "--format=%(refname) %(objectname)", *branches)
+    commits = dict(row.split(" ") for row in os.fsdecode(output or b"").split("\n")[:-1])
+
+    tips = list(set(commits.values()))
+    if len(tips) > 1:
+        tips = os.fsdecode(run_git(top, "merge-base", "--independent", *tips) or b"").split()
+    # A fetched branch always counts, or an unpushed revert would bring a replaced value back.
+    stale = {ref for ref, commit in commits.items() if commit not in tips and ref.startswith("refs/heads/")}
+    current = [branches[ref] for ref in commits if ref in branches and ref not in stale]
+    # If git cannot tell, a stale branch is better than none, which would bring a revoked value back.
+    return sorted(current or branches.values(), key=lambda branch: branch.ref.startswith("refs/heads/"))
+
+
 def list_unmerged_branches(top: str) -> list[Branch]:
     """Return the branches that the checked-out commit lacks.
 

@@ -1,7 +1,7 @@
 """`DeployedTeamSource`: the team file under a deployment's profile, where a rollback keeps today's secrets.
 
-A variable whose line a main branch has replaced is read from that branch. `operations` stays the checkout's, so no
-write goes to another version.
+A variable whose line a main branch has replaced or added is read from that branch. `operations` stays the checkout's,
+so no write goes to another version.
 """
 
 from collections.abc import Collection, Sequence
@@ -42,6 +42,9 @@ class DeployedTeamSource(StoreSource):
     def is_from_branch(self, variable: str) -> bool:
         version = self._versions.get(variable)
         return version is not None and version.error is None
+
+    def get_version(self, variable: str) -> BranchVersion | None:
+        return self._versions.get(variable)
 
     def describe_location(self, declaration: Declaration) -> str:
         place = super().describe_location(declaration)

@@ -28,6 +28,8 @@ lazy from factorywager.stores.spelling import ignores_case
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
+    from factorywager.stores.team.rollback import BranchVersion
+
     from .search import ChainLookup
 
 # These stores read a service in one request, so a second spelling costs nothing.
@@ -173,6 +175,10 @@ class StoreSource:
     def is_from_branch(self, variable: str) -> bool:
         """Whether `read` has taken a variable from a main branch's team file, and not from `operations`."""
         return False
+
+    def get_version(self, variable: str) -> BranchVersion | None:
+        """Return what a main branch has instead of the checkout, as of the variable's last read."""
+        return None
 
     def group_by_version(
         self, declarations: Collection[Declaration], deadline: Deadline

@@ -122,6 +122,7 @@ class TeamComparison:
             others = [declaration for declaration in group if declaration.variable not in inherited]
             differing = yield from copies.find_differences(others, read_values)
             if team is not source.operations:
+                differing = [difference for difference in differing if _concerns_checkout(source, difference)]
                 checkout = TeamCopies(self._manifest, own, source.operations.until(deadline), settings.named_store)
                 differing = yield from checkout.advise_merge(differing)
             differences += differing
@@ -180,3 +181,9 @@ class TeamComparison:
     @cached_property
     def _hints(self) -> HintBuilder:
         return HintBuilder(self._settings or Settings.current())
+
+
+def _concerns_checkout(source: StoreSource, difference: TeamDifference) -> bool:
+    """Where only a main branch has the entry, the user's own value replaces nothing. An outdated copy still yields."""
+    version = source.get_version(difference.pair.name)
+    return difference.is_outdated or version is None or not version.is_added

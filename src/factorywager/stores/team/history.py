@@ -14,7 +14,7 @@ lazy from factorywager.system.branch_files import (
     read_unmerged_versions,
     read_versions,
 )
-lazy from factorywager.system.branches import list_long_branches
+lazy from factorywager.system.branches import list_current_mains, list_long_branches
 lazy from factorywager.system.git import parse_blobs, run_git
 
 from .file import TeamFileContents, decode_team_file, has_line, parse_line_names
@@ -51,14 +51,14 @@ def read_long_branches(path: str) -> dict[bytes, bool]:
 
 
 def list_differing_branches(files: Mapping[str, bytes]) -> list[Branch] | None:
-    """Return the main branches, the fetched ones first; none if they all have these contents at these paths.
+    """Return those of `list_current_mains`; none if they all have these contents at these paths.
 
     The result is ``None`` if git finds no such file on a main branch, or cannot tell.
     """
     top = _find_repository(next(iter(files)))
     if top is None:
         return None
-    branches = [branch for branch in list_long_branches(top) if branch.is_main]
+    branches = list_current_mains(top)
     names = "".join(f"{branch.format_blob_name(path)}\n" for branch in branches for path in files)
     blobs = parse_blobs(run_git(top, "cat-file", "--batch", stdin=os.fsencode(names)) or b"")
     if not blobs:

@@ -1,4 +1,4 @@
-"""`MainBranches`: finds the entries that a main branch has replaced since the checked-out commit.
+"""`MainBranches`: finds the entries that a main branch has replaced or added since the checked-out commit.
 
 The lines' IDs are not encrypted, so a branch's file is opened only if it claims to have a successor. The claim counts
 once that line is authenticated.
@@ -36,11 +36,13 @@ class BranchVersion(NamedTuple):
     Attributes:
         is_newer: whether the value is another one. If not, the branch only has it under a newer key.
         error: why the newer value cannot be read, so that the checkout's stays.
+        is_added: whether the checkout is known to have no value of that entry.
     """
 
     store: BranchStore
     is_newer: bool = False
     error: StoreError | None = None
+    is_added: bool = False
 
 
 class MainBranches:
@@ -67,15 +69,11 @@ class MainBranches:
         files: dict[str, _ServiceFiles] = {}
         versions = {}
         for variable, refs in entries.items():
-            present = []
             for ref in refs:
                 if ref.service not in files:
                     files[ref.service] = yield from self._read_service(ref.service, branches, terms)
-                if files[ref.service].own.current_lines(ref, ""):
-                    present.append(ref)
 
-            # Even to find that the profile has no entry of its own, a key must open the profile's file.
-            for ref in dict.fromkeys([*present[:1], refs[0]]):
+            for ref in _list_deciding(files, refs):
                 if (version := (yield from _find_version(files[ref.service], ref, terms))) is not None:
                     versions[variable] = version
                     break
@@ -158,37 +156,64 @@ def _list_differing(access: TeamAccess, files: Mapping[str, bytes], terms: Terms
     return branches or ()
 
 
+def _list_deciding(files: Mapping[str, _ServiceFiles], refs: Sequence[Ref]) -> Sequence[Ref]:
+    """Return the entry that has a variable's value in the checkout, and then the stronger ones, which it lacks."""
+    for index, ref in enumerate(refs):
+        if files[ref.service].own.current_lines(ref, ""):
+            return [ref, *refs[:index]]
+    return refs
+
+
 def _find_version(files: _ServiceFiles, ref: Ref, terms: Terms) -> Flow[BranchVersion | None]:
     own = files.own.current_lines(ref, "")
     branch, newest = _select_branch(files, ref, own)
     if branch is None:
         return None
 
+    has_value = bool(own or files.on_branches[branch].current_lines(ref, ""))
     own_ids = [line.identity for line in own]
     try:
         opened = yield from branch.open_successor(ref.service, files.key, terms)
-        line = (yield from branch.find_value_line(opened, ref, files.own, terms)) if own else None
+        line = (yield from branch.find_value_line(opened, ref, files.own, terms)) if has_value else None
     except CanceledError:
         raise
     except StoreError as error:
+        # Without a line of its own, the checkout has nothing outdated. The profile may now exclude this user.
+        if not own or files.key is None:
+            return None
         # A deletion of the checkout's own value leaves no newer one.
         claimed = {line.replaces[0] if line.gone and line.replaces else line.identity for line in newest}
-        return None if claimed <= {*own_ids} or files.key is None else BranchVersion(branch, error=error)
-    return BranchVersion(branch, is_newer=line is not None and [line.identity] != own_ids)
+        return None if claimed <= {*own_ids} else BranchVersion(branch, error=error)
+
+    # An entry that has come and gone leaves no value to keep. But even to find none, a key must open the file.
+    if not has_value and files.key is not None:
+        return None
+    is_newer = line is not None and [line.identity] != own_ids
+    return BranchVersion(branch, is_newer, is_added=not own and files.key is not None)
 
 
 def _select_branch(
     files: _ServiceFiles, ref: Ref, own: Sequence[TeamLine]
 ) -> tuple[BranchStore | None, Sequence[TeamLine]]:
-    """Return the branch with the latest successor of the checkout's lines, and its lines."""
-    selected, newest = None, own
-    for branch, contents in files.on_branches.items():
-        lines = contents.current_lines(ref, "") or [line for line in contents.lines.get(ref, ()) if line.at]
-        if newest and all(any(_has_replaced(line, old) for line in lines) for old in newest):
+    """Return the branch with the latest successor of the checkout's lines or deletion, and its lines."""
+    # Of diverged branches, only the first adds a value: a revert there leaves no line that replaces another's.
+    branches = list(files.on_branches.items())
+    if not own:
+        del branches[1:]
+
+    selected, newest = None, _list_latest(files.own, ref)
+    for branch, contents in branches:
+        lines = _list_latest(contents, ref)
+        if lines and all(any(_has_replaced(line, old) for line in lines) for old in newest):
             selected, newest = branch, lines
         elif selected is None and _is_only_rekeyed(own, lines, is_open=files.key is not None):
             selected = branch
     return selected, newest
+
+
+def _list_latest(contents: TeamFileContents, ref: Ref) -> Sequence[TeamLine]:
+    """Return an entry's current lines, or else those of its deletion."""
+    return contents.current_lines(ref, "") or [line for line in contents.lines.get(ref, ()) if line.at]
 
 
 def _has_replaced(line: TeamLine, old: TeamLine) -> bool:

@@ -35,6 +35,7 @@ from factorywager.addons.rotation.host_guard import HostInUseError
 from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.addons.rotation.schedule import plan_rotations
 from factorywager.api import database
+from factorywager.cli.changes.remaining_values import find_used_place
 from factorywager.cli.changes.team_changes import choose_session, get_team_session
 from factorywager.cli.entries.hints import format_entry_command, get_hint_builder
 from factorywager.cli.entries.labels import label_secret
@@ -414,6 +415,9 @@ def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask |
         unusable = session.run(session.operations.stored().get(ref))  # raises if it exists and cannot be read
         if unusable is not None:
             unusable.wipe()
+        raise session.operations.missing(ref)
+    # The profile may have its own value on the main branch. The hint for a missing entry then advises the merge.
+    if planned[0].is_inherited and (place := find_used_place(session, name)) and place.branch:
         raise session.operations.missing(ref)
     task = planned[0].require_task(resolver)
     return task and task._replace(ref=ref)

@@ -33,7 +33,8 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
     check_declared(project.manifest, [options.name])
     removal = plan_removal(session, options.name, hint="edit the manifest by hand")
 
-    with closing(session.run(take_inventory(current.resolver(session), [options.name]))) as inventory:
+    resolver = current.resolver(session)
+    with closing(session.run(take_inventory(resolver, [options.name], follows_main=False))) as inventory:
         places = [place for place in inventory.places if place.resolver.project.directory == project.directory]
         remaining = [(place.operations.name, place.ref) for place in places if place.operations and place.ref]
         advice = list(dict.fromkeys(_describe_values(session, places)))
