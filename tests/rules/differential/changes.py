@@ -206,14 +206,19 @@ def type_value(project, person, environment):
             person.edit_both(environment, files.assign, name, project.draw_value(environment))
 
 
+def _remove_line_with(text, value):
+    """A start with a profile may have rewritten the line, so that it yields."""
+    return "".join(line for line in text.splitlines(keepends=True) if value not in line)
+
+
 def try_value(project, person, environment):
     """Add a second line for a key, and remove it again."""
     for name in _pick(project, _list_managed_keys(person, environment)):
-        line = f"{name}={project.draw_value(environment)}\n"
+        value = project.draw_value(environment)
         with project.step("try a value", person):
-            person.edit_both(environment, lambda text, added: text + added, line)
+            person.edit_both(environment, lambda text, added: text + added, f"{name}={value}\n")
         with project.step("stop trying a value", person):
-            person.edit_both(environment, str.replace, line, "")
+            person.edit_both(environment, _remove_line_with, value)
 
 
 def import_typed_values(project, person, environment):

@@ -181,8 +181,10 @@ def parse_messages(stderr):
     found = re.findall(r"(?m)^(?:warning|note|error):.*(?:\n(?:[ \t]|hint:).*)*", stderr)
     messages = [" ".join(message.split()) for message in found]
 
-    # This notice is about FW_… variables, which the plaintext copy lacks. It is needed, and excuses no wrong value.
-    return [message for message in messages if "also passed with production's value" not in message]
+    # These notices are about FW_… variables and an edit of `.env`, which the plaintext copy lacks. They are needed, and
+    # excuse no wrong value.
+    notices = ("also passed with production's value", "now lets a profile override")
+    return [message for message in messages if not any(notice in message for notice in notices)]
 
 
 def mentions(message, name):
