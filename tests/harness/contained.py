@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from factorywager.addons import sandbox
 from factorywager.addons.sandbox import private_network
-from factorywager.system import keyctl
+from factorywager.system import keyctl, launch
 
 from .brokered import main
 
@@ -55,7 +55,7 @@ def _environment() -> None:
 
 
 def _keyring() -> None:
-    keyctl.join_new_session_keyring = lambda **_: None
+    launch.join_new_session_keyring = lambda **_: None
     _entering(
         "from factorywager.system import launch; it.drop_inherited_state = launch.drop_inherited_state = "
         "lambda **_: None"

@@ -168,7 +168,8 @@ class Laptop:
         self.write("code/shop/.env.example", "STRIPE_SECRET_KEY=\nSESSION_SECRET=changeme\n")
         expect("code/shop", ".env .env.local", stripe, password, local)
         self.write("code/shop/.env.production", f"STRIPE_SECRET_KEY={(live := self.make_secret('sk_live_'))}\n")
-        line = "cd code/shop && FACTORYWAGER_PROFILE=production $RUN node --env-file=.env.production -p process.env"
+        profile = "FACTORYWAGER_PROFILE=default,production"
+        line = f"cd code/shop && {profile} $RUN node --env-file=.env.production -p process.env"
         self._expect("code/shop in production", line, live)
         self.write(
             "code/Ada's side project/.env", f"export STRIPE_SECRET_KEY={(own := self.make_secret('sk_live_'))}\n"

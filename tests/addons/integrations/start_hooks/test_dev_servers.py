@@ -102,6 +102,6 @@ def test_turborepo_builds_with_the_current_secret_and_profile(tmp_path):
     assert [build(), build()] == [(TOKEN, False), (TOKEN, True)]
     user.shell("cd apps/web; echo example-new-7e3a9c5b1d | fw set API_TOKEN")
     assert build() == ("example-new-7e3a9c5b1d", False)
-    assert build("FACTORYWAGER_PROFILE=production") == (PASSWORD, False)
+    assert build("FACTORYWAGER_PROFILE=default,production") == (PASSWORD, False)
     user.shell("cd apps/api; fw delete --yes API_KEY")
     assert build()[0] == "example-new-7e3a9c5b1d"

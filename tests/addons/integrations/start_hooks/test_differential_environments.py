@@ -89,10 +89,13 @@ def test_hook_warns_once_that_it_is_not_set_up_if_home_points_to_another_directo
     assert done.err.count("no start hook is set up in this home directory") == 1
 
 
-@pytest.mark.parametrize(("line", "reader"), [("make test", "make"), ("./test.sh", "a shell script")])
-def test_a_script_that_reads_dotenv_gets_a_warning_to_use_fw_run(scripted, plaintext, line, reader):
+@pytest.mark.parametrize(
+    ("line", "reader", "names"),
+    [("make test", "make", "get DATABASE_URL;"), ("./test.sh", "a shell script", "API_TOKEN, DATABASE_URL")],
+)
+def test_a_script_that_reads_dotenv_gets_a_warning_to_use_fw_run(scripted, plaintext, line, reader, names):
     [warning] = scripted.type(line).err.splitlines()
-    assert all(part in warning for part in (reader, "API_TOKEN, DATABASE_URL", "`fw run`"))
+    assert all(part in warning for part in (reader, names, "`fw run`"))
     assert scripted.collect(f"fw run -- {line}") == plaintext.collect(line)
 
 

@@ -130,8 +130,8 @@ def test_hook_does_not_give_pytest_a_secret_that_dotenv_test_overrides(tmp_path)
 def test_profile_that_a_program_selects_for_its_child_applies(tmp_path, load):
     user = create_projects(tmp_path, _PRODUCTION, ".env .env.production")
     lines = (
-        f"""python parent.py {load} 'env["FACTORYWAGER_PROFILE"] = "production"' {program}"""
+        f"""python parent.py {load} 'env["FACTORYWAGER_PROFILE"] = "default,production"' {program}"""
         for program in ("python shop.py", "node app.js")
     )
-    report = user.collect(*lines, f"python parent.py {load} '' fw run --profile production -- python shop.py")
+    report = user.collect(*lines, f"python parent.py {load} '' fw run --profile default,production -- python shop.py")
     assert report.splitlines() == [f"{TOKEN} example-production-1a5c9e3b welcome"] * 3

@@ -73,7 +73,7 @@ def test_agent_run_unsets_secrets_that_the_shell_hook_loaded_for_another_project
     variables = machine.check("bash", "-c", script)
     _assert_hidden(variables)
     assert "OTHER=mine\n" in variables
-    assert f"OTHER={_OTHER}\n" in machine.check("bash", "-c", script, "bash", "--give", "OTHER")
+    assert "OTHER=mine\n" in machine.check("bash", "-c", script, "bash", "--give", "OTHER")
 
 
 @pytest.mark.smoke

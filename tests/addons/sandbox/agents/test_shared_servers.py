@@ -30,7 +30,7 @@ def _converse(machine: Workstation, line: str) -> str:
         if line.endswith("agents"):  # it lists the sessions, and takes no prompt as an argument
             eventually(lambda: "Inactive" in read_screen(), "the list", within=60)
             machine.check(*tmux, "send-keys", "n")
-            eventually(lambda: "Ask Codex" in read_screen() and "Ready" in read_screen(), "the prompt", within=60)
+            eventually(lambda: "Ask Codex" in read_screen() and "scripted" in read_screen(), "the prompt", within=60)
             machine.check(*tmux, "set-buffer", "hi", ";", "paste-buffer", "-p", ";", "send-keys", "Enter")
         eventually(lambda: model.results, "the result", within=60)
     except AssertionError:
