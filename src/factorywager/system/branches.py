@@ -119,17 +119,27 @@ def list_current_mains(top: str) -> list[Branch]:
     branches = {branch.ref: branch for branch in list_long_branches(top) if branch.is_main}
     if len(branches) < 2:
         return list(branches.values())
+
     output = run_git(top, "for-each-ref", "--sort=-committerdate", "--format=%(refname) %(objectname)", *branches)
     commits = dict(row.split(" ") for row in os.fsdecode(output or b"").split("\n")[:-1])
+    tips = _select_tips(top, set(commits.values()))
 
-    tips = list(set(commits.values()))
-    if len(tips) > 1:
-        tips = os.fsdecode(run_git(top, "merge-base", "--independent", *tips) or b"").split()
-    # A fetched branch always counts, or an unpushed revert would bring a replaced value back.
-    stale = {ref for ref, commit in commits.items() if commit not in tips and ref.startswith("refs/heads/")}
-    current = [branches[ref] for ref in commits if ref in branches and ref not in stale]
+    current = []
+    for ref, commit in commits.items():
+        # A fetched branch always counts, or an unpushed revert would bring a replaced value back.
+        is_stale = ref.startswith("refs/heads/") and commit not in tips
+        if ref in branches and not is_stale:
+            current.append(branches[ref])
+
     # If git cannot tell, a stale branch is better than none, which would bring a revoked value back.
     return sorted(current or branches.values(), key=lambda branch: branch.ref.startswith("refs/heads/"))
+
+
+def _select_tips(top: str, commits: set[str]) -> set[str]:
+    """Return the commits that are no ancestor of another."""
+    if len(commits) < 2:
+        return commits
+    return set(os.fsdecode(run_git(top, "merge-base", "--independent", *commits) or b"").split())
 
 
 def list_unmerged_branches(top: str) -> list[Branch]:
