@@ -63,6 +63,8 @@ def _warn_of_unlisted(argv: Sequence[str], names: Sequence[str]) -> None:
 
 def run_shim() -> NoReturn:
     """Become the real program. A Compose command gets the file that passes the profile's values on."""
+    if sys.platform == "win32":  # the shim is a shell script
+        raise NotImplementedError
     folder, program = os.path.split(sys.argv[1])
     argv = [program, *sys.argv[2:]]
     # The program's own children, such as the Compose that Podman starts, have got the file already.

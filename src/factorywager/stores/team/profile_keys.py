@@ -71,7 +71,7 @@ def add_profile_key(main: UnlockedTeamFile, name: str, publics: Sequence[str]) -
     if was_in_team(main.contents, publics):
         raise ConflictError(
             "this key was in the team, so it opens more than one profile in git history",
-            hint=f"use a new key; or to give {name} the whole team again, first run this command without --profile",
+            hint=f"use a new key; or to give {name} the whole team again, first run this command without `--profile`",
             store=STORE,
         )
     note = TeamLine(name_note(_NOTE, name), public=join_keys(publics), gone=True)
