@@ -410,11 +410,24 @@ def test_a_stale_main_branch_does_not_bring_a_reverted_addition_back(alice, spar
     assert read_session(spared) == ("unset", "")
 
 
-def test_a_stale_main_branch_does_not_bring_a_reverted_rotation_back(alice, server):
+@pytest.mark.parametrize("has_diverged", [False, True])
+def test_a_stale_main_branch_does_not_bring_a_reverted_rotation_back(alice, server, has_diverged):
     rotate(alice)
     server.git("pull -q")
     revert(alice)
+    if has_diverged:
+        server.git("commit -q --allow-empty -m local")
     roll_back(server)
+    assert start(server) == (LIVE, "")
+
+
+def test_a_shallow_fetch_does_not_bring_a_reverted_rotation_back(alice, server):
+    rotate(alice)
+    server.git("pull -q")
+    alice.git("revert --no-edit HEAD")
+    alice.shell("GIT_COMMITTER_DATE=2099-01-01T00:00:00Z git commit -q --allow-empty -m later && git push -q")
+    server.git("fetch -q --depth 1")
+    server.git("checkout -q v1")
     assert start(server) == (LIVE, "")
 
 

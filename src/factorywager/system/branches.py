@@ -114,8 +114,8 @@ def list_long_branches(top: str) -> list[Branch]:
     return [Branch(top, ref, ref in main_refs) for ref in dict.fromkeys(target or ref for ref, target, _ in rows)]
 
 
-def list_current_mains(top: str) -> list[Branch]:
-    """Return the main branches, except local ones that another is ahead of: the latest fetched one first."""
+def list_current_mains(top: str, paths: Sequence[str]) -> list[Branch]:
+    """Return the main branches, except local ones that have nothing new in these files: the latest fetched first."""
     branches = {branch.ref: branch for branch in list_long_branches(top) if branch.is_main}
     if len(branches) < 2:
         return list(branches.values())
@@ -127,12 +127,31 @@ def list_current_mains(top: str) -> list[Branch]:
     current = []
     for ref, commit in commits.items():
         # A fetched branch always counts, or an unpushed revert would bring a replaced value back.
-        is_stale = ref.startswith("refs/heads/") and commit not in tips
+        is_stale = _is_local(ref) and (commit not in tips or _is_superseded(top, ref, list(commits), paths))
         if ref in branches and not is_stale:
             current.append(branches[ref])
 
     # If git cannot tell, a stale branch is better than none, which would bring a revoked value back.
-    return sorted(current or branches.values(), key=lambda branch: branch.ref.startswith("refs/heads/"))
+    return sorted(current or branches.values(), key=lambda branch: _is_local(branch.ref))
+
+
+def _is_local(ref: str) -> bool:
+    return ref.startswith("refs/heads/")
+
+
+def _is_superseded(top: str, local: str, latest_first: Sequence[str], paths: Sequence[str]) -> bool:
+    """Whether a merge with a fetched branch would take that one's version of these files."""
+    for position, fetched in enumerate(latest_first):
+        if _is_local(fetched):
+            continue
+        changes = ("diff", "--name-only", "--no-renames", f"{fetched}...{local}")
+        changed = run_git(top, "--literal-pathspecs", *changes, "--", *paths)
+        if changed == b"":
+            return True
+        # After a shallow fetch, git knows of no common commit.
+        if changed is None and position < latest_first.index(local):
+            return True
+    return False
 
 
 def _select_tips(top: str, commits: set[str]) -> set[str]:

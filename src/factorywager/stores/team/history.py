@@ -58,7 +58,7 @@ def list_differing_branches(files: Mapping[str, bytes]) -> list[Branch] | None:
     top = _find_repository(next(iter(files)))
     if top is None:
         return None
-    branches = list_current_mains(top)
+    branches = list_current_mains(top, list(files))
     names = "".join(f"{branch.format_blob_name(path)}\n" for branch in branches for path in files)
     blobs = parse_blobs(run_git(top, "cat-file", "--batch", stdin=os.fsencode(names)) or b"")
     if not blobs:
