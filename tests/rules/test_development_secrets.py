@@ -1,6 +1,7 @@
 """A deployment's profile has only its own secrets, on every computer."""
 
 import json
+import re
 import shutil
 import sys
 
@@ -12,6 +13,8 @@ from .team_offer import commit, start
 from .user import User
 
 pytestmark = pytest.mark.external
+
+TYPED = "typed-8Hn3Vb6Yc1Ds"
 
 
 def python(user, code, prefix=""):
@@ -132,6 +135,149 @@ def test_a_value_that_a_developer_typed_into_dotenv_is_not_a_deployments(author)
     assert author.fw(f"run {SHOW}").text.split() == [DEV_KEY, "typed-4Rt9Kp7Zx2Qw"]
     author.fw(f"run {PRODUCTION} {SHOW}", status=3)
     assert author.fw(f"run --profile default,production {SHOW}").text.split() == [LIVE_KEY, "typed-4Rt9Kp7Zx2Qw"]
+
+
+def declare_session(user, keys):
+    manifest = user.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("SESSION_SECRET = {}", f"SESSION_SECRET = {keys}"))
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "{ profile.production.required = false }",
+        "{ required = false }",
+        '{}\n[groups.login]\nat_least_one = ["SESSION_SECRET", "API_KEY"]',
+    ],
+    ids=["optional there", "optional", "in a group"],
+)
+def test_a_value_typed_into_developments_dotenv_stops_a_deployment_that_does_not_require_it(author, keys):
+    declare_session(author, keys)
+    commit(author)
+    dotenv = author.directory / ".env"
+    linked = dotenv.read_text()
+    dotenv.write_text(f"{linked}SESSION_SECRET={TYPED}\n")
+    said = author.fw(f"run {PRODUCTION} -- true", status=3).unwrapped
+    assert "the value in .env counts as development's" in said
+    assert "remove its line from .env" in said
+    assert "required = false" not in said
+    assert "fw import" not in said
+    assert author.fw(f"get SESSION_SECRET {PRODUCTION}", status=3).text == ""
+
+    # The ways on.
+    assert author.fw(f"run --profile default,production {SHOW}").text.split() == [LIVE_KEY, TYPED]
+    assert author.fw(f"run {PRODUCTION} {SHOW}", env={"SESSION_SECRET": "own"}).text.split() == [LIVE_KEY, "own"]
+    for line in ("", "SESSION_SECRET=", "SESSION_SECRET=${SESSION_SECRET}"):
+        dotenv.write_text(f"{linked}{line}\n")
+        assert author.fw(f"run {PRODUCTION} -- sh -c", 'echo "$SESSION_SECRET"').text == "\n"
+    dotenv.write_text(f"{linked}SESSION_SECRET={TYPED}\n")
+    author.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+
+
+def test_a_servers_own_dotenv_supplies_an_optional_secret(author):
+    declare_session(author, "{ profile.production.required = false }")
+    server = clone(author)
+    server.fw(f"setup {PRODUCTION}")
+    with (server.directory / ".env").open("a") as file:
+        file.write(f"SESSION_SECRET={LIVE_SESSION}\n")
+    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+
+
+def test_a_line_that_is_a_secret_only_in_another_profile_is_still_a_setting(command):
+    files = {
+        ".env": f"API_KEY={DEV_KEY}\nCACHE_URL=redis://cache\nQUEUE_URL=amqp://app:{DEV_SESSION}@queue\n",
+        ".env.production": f"API_KEY={LIVE_KEY}\n",
+        ".env.staging": f"API_KEY={LIVE_KEY}\nCACHE_URL=redis://:{LIVE_SESSION}@cache\n",
+    }
+    for name, text in files.items():
+        (command.directory / name).write_text(text)
+    (command.directory / ".gitignore").write_text(".env*\n")
+    command.git("init -q")
+    command.fw("import", *files)
+    manifest = command.directory / "factorywager.toml"
+    optional = "{ profile.production.required = false }"
+    manifest.write_text(manifest.read_text().replace('{ required = ["default"] }', optional))
+    assert command.fw(f"run {PRODUCTION} -- printenv CACHE_URL").text == "redis://cache\n"
+
+
+@pytest.mark.parametrize("is_committed", [True, False])
+def test_a_deployment_gets_the_default_that_the_import_left_for_an_optional_secret(command, is_committed):
+    defaults = {"REDIS_URL": "redis://redis:6379", "MAILER_DSN": "null://null", "DB_URL": "sqlite:///app.db"}
+    lines = "".join(f"{name}={value}\n" for name, value in defaults.items())
+    (command.directory / ".env").write_text(lines)
+    (command.directory / ".gitignore").write_text(".env*\n")
+    for line in ("init -q", "add -f .env" if is_committed else "add .gitignore", "commit -qm defaults"):
+        command.git(line)
+    files = {
+        ".env": f"{lines}API_KEY={DEV_KEY}\n",
+        ".env.local": "".join(f"{name}=tcp://app:{DEV_SESSION}@dev\n" for name in defaults),
+        ".env.production": f"API_KEY={LIVE_KEY}\n",
+    }
+    for name, text in files.items():
+        (command.directory / name).write_text(text)
+    command.fw("import --yes", *files)
+    manifest = command.directory / "factorywager.toml"
+    optional = "{ profile.production.required = false }"
+    manifest.write_text(manifest.read_text().replace('{ required = ["default"] }', optional))
+    assert manifest.read_text().count(optional) == len(defaults)
+
+    (command.directory / ".env.local").unlink()  # as in a fresh clone
+    assert command.fw(f"run {PRODUCTION} -- printenv", *defaults).text.split() == [*defaults.values()]
+
+
+def append_session(user, value):
+    with (user.directory / ".env").open("a") as file:
+        file.write(f"SESSION_SECRET={value}\n")
+
+
+def test_a_credential_typed_in_place_of_the_link_stops_a_deployment(author):
+    declare_session(author, "{ profile.production.required = false }")
+    commit(author)
+    dotenv = author.directory / ".env"
+    dotenv.write_text(re.sub("(?m)^# SESSION_SECRET=fw:.*", f"SESSION_SECRET={TYPED}", dotenv.read_text()))
+    author.fw(f"run {PRODUCTION} -- true", status=3)
+
+    author.fw("import --yes --force .env")
+    assert author.fw(f"run {PRODUCTION} -- sh -c", 'echo "$SESSION_SECRET"').text == "\n"
+
+
+def test_a_typed_line_that_is_built_from_the_profiles_secret_supplies_an_optional_one(author):
+    declare_session(author, "{ profile.production.required = false }")
+    commit(author)
+    append_session(author, "session-${API_KEY}")
+    assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, f"session-{LIVE_KEY}"]
+    author.fw(f"check {PRODUCTION}")
+
+    # It is not development's value, even if `fw` cannot build it.
+    manifest = author.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("API_KEY = {}", "API_KEY = { required = false }"))
+    author.fw(f"delete API_KEY {PRODUCTION} --yes")
+    author.fw(f"delete API_KEY {PRODUCTION} --store team --yes")
+    author.fw(f"run {PRODUCTION} -- true")
+
+
+def test_a_typed_value_does_not_make_a_plain_check_report_a_lacking_profile(author):
+    declare_session(author, "{ profile.production.required = false }")
+    commit(author)
+    append_session(author, TYPED)
+    done = author.fw("check")
+    assert "production lacks" not in done.text + done.err
+    author.fw(f"run {PRODUCTION} -- true", status=3)
+
+
+@pytest.mark.parametrize(
+    "link", ["SESSION_SECRET=${FW_SESSION_SECRET_7F3A9C1E}", "# SESSION_SECRET=${FW_SESSION_SECRET_7F3A9C1E}"]
+)
+def test_a_value_typed_below_a_reference_stops_a_deployment_unless_it_is_a_sample(author, link):
+    declare_session(author, "{ profile.production.required = false }")
+    commit(author)
+    dotenv = author.directory / ".env"
+    dotenv.write_text(re.sub("(?m)^# SESSION_SECRET=fw:.*", link, dotenv.read_text()))
+    append_session(author, "changeme")
+    author.fw(f"run {PRODUCTION} -- true")
+    append_session(author, "postgres")  # no secret by its looks, but it overrides one
+    author.fw(f"run {PRODUCTION} -- true", status=3)
 
 
 def test_a_deployment_stops_without_a_composed_secret(author):

@@ -37,6 +37,7 @@ class PreviewResolver(Resolver):
         lookups: how the search for each variable has ended.
     """
 
+    is_preview = True
     asks_remote = True
     lookups: dict[str, ChainLookup]
 

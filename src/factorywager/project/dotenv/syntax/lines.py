@@ -152,6 +152,13 @@ def list_disabled(text: str) -> dict[str, int]:
     return offsets
 
 
+def has_link(text: str, name: str) -> bool:
+    """Whether a text has a variable's reference or comment, even one that is overridden or commented out."""
+    rows = [row for row in text.splitlines() if name in row]
+    lines = [index_lines(row).get(name) for row in rows]
+    return any(line and line.form != "value" for line in lines) or name in list_disabled("\n".join(rows))
+
+
 def make_reference(name: str, *, turbo: bool, shadowed: bool = False, guarded: bool = False) -> str:
     """A new reference for a variable's line.
 
