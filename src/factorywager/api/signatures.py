@@ -145,7 +145,7 @@ class SetManySignature[T](Protocol):
 
 
 class SyncPermissions(TypedDict, total=False):
-    """Permissions for changes that are not made by default; docs/guides/sync.md explains when they are needed.
+    """Permissions for changes that are not made by default.
 
     Attributes:
         prune: propagate deletions.

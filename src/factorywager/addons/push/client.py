@@ -69,7 +69,7 @@ class HostClient:
         self.is_old = version is not None and tuple(map(int, version.groups())) < self._host.minimum_version
         if version is None or self.is_old:
             minimum = ".".join(map(str, self._host.minimum_version))
-            self._warn(f"fw is tested only with {self._name} {minimum} or later; upgrade it if the push fails")
+            self._warn(f"fw expects {self._name} {minimum} or later; upgrade it if the push fails")
 
     def list_secrets(self) -> Flow[Listing | None]:
         """Return the host's secrets; ``None`` if it cannot list them."""

@@ -24,7 +24,7 @@ _NEXT_STEPS: Final = """
 The example project has been deleted. To get started in your own project:
   fw import              move the secrets out of .env
   fw run -- npm start    run your app with its secrets
-For more, run `fw help` or read docs/start/ in the repository."""
+For more, run `fw help` or read the README."""
 
 
 class Options(DryRunOptions):
