@@ -37,6 +37,10 @@ _EXPORTED: Final = (
 
 _KEYWORDS: Final = re.compile(r"(?i)docker|podman|pm2|foreman|honcho")
 _MAX_LINE_LENGTH: Final = 2000  # characters; longer lines are generated
+# The rest of its line, with quoted text of several lines and a here-document.
+_SSH_COMMAND: Final = re.compile(
+    r"""(?<![\w./-])ssh (?:[^\n<"']|"[^"]*+"|'[^']*+')*+(?:<<-? *['"]?(\w+)(?s:.*?)\n[ \t]*\1\b)?"""
+)
 _WORKING_FOLDER: Final = re.compile(r"\$\((?:shell )?(?:pwd|PWD|CURDIR)\)|`pwd`|\$\{?PWD\}?")
 _COMPOSE_FILE_OPTION: Final = re.compile(r"""\s(?:-f|--file)[ =]["']?([\w./-]+)""")
 _YAML_ASSIGNMENT: Final = re.compile(r"""(?m)^[ \t]*(\w+) *[?:]?= *["']?([\w./-]+\.ya?ml)["']? *$""")
@@ -45,9 +49,14 @@ _VOLUME: Final = re.compile(r"""\s(?:(?:-v|--volume)[ =]["']?|--mount[ =]\S*?\b(
 
 def find_command_starts(survey: Survey, path: str) -> Iterator[BrokenStart]:
     """The starts in one file, if it is a script or a README."""
-    for command, folders in _split_commands(survey, path, _read_commands(survey, path)):
+    text = _read_commands(survey, path).replace("\\\n", " ")
+    # What ssh runs reads the server's file, which may or may not be a copy of this one.
+    local = {command for command, _ in _split_commands(survey, path, _SSH_COMMAND.sub("", text))}
+    is_code = not _is_readme(path)
+
+    for command, folders in _split_commands(survey, path, text):
         for start in _find_docker_starts(survey, path, _WORKING_FOLDER.sub(".", command), folders):
-            yield start._replace(is_repeated=not _is_readme(path), is_certain=not _is_readme(path), way="docker run")
+            yield start._replace(is_repeated=is_code, is_certain=is_code and command in local, way="docker run")
         yield from _find_manager_starts(survey, path, command)
 
 
