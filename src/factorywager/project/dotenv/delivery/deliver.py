@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING, Final
 from factorywager.model import Secret
 from factorywager.project.dotenv.resolving import describe_absent
 from factorywager.project.outcome import ValueOutcome, ValueStatus
+from factorywager.project.survey.recorded_loaders import PROCFILE_LOADERS
 
 from .absent_loaders import drop_absent_loaders
 from .delivery import DotenvDelivery
 from .routing import VariableRouter
 lazy from .hook_delivery import StartHookDelivery, adapt_request
+lazy from .typed_runner import add_typed_runner
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -55,6 +57,8 @@ def deliver(
     router = router or open_router(resolver, request)
     for layout in resolver.dotenv.layouts:
         drop_absent_loaders(layout, request, router.command)
+        if request.is_for_run and not PROCFILE_LOADERS.keys().isdisjoint(map(os.path.basename, request.argv)):
+            add_typed_runner(layout, request.argv)
     required = relax_requirements(resolver, request, outcomes, router)
     (require or resolver.require)(required)
 
