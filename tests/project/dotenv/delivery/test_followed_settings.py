@@ -20,6 +20,8 @@ SCRIPTS = {
     "made": "make dev",
     "own": "NODE_OPTIONS=--inspect node app.js",
     "lint": "eslint .",
+    "wrapped": "dotenv -- node --watch app.js",
+    "required": "node --watch -r dotenv/config app.js",
 }
 FILES = {".env": "URL=one\nKEY=dev # comment", "package.json": json.dumps({"scripts": SCRIPTS})}
 
@@ -28,7 +30,8 @@ FILES = {".env": "URL=one\nKEY=dev # comment", "package.json": json.dumps({"scri
     ("command", "files", "is_followed"),
     [
         *((command, {}, True) for command in ("node --watch app.js", "npm run dev", "npx tsx watch app.ts", "vite")),
-        *((f"npm run {script}", {}, False) for script in ("up", "made", "own", "lint")),
+        *((f"npm run {script}", {}, False) for script in ("up", "made", "own", "lint", "wrapped")),
+        ("npm run required", {}, True),
         *((command, {}, False) for command in ("make dev", "docker compose up", "python app.py", "jest")),
         ("node --permission -p 1", {}, False),
         ("NODE_OPTIONS=--require=./trace.js vite", {}, False),
@@ -46,19 +49,30 @@ def test_a_setting_of_the_profile_does_not_follow_dotenv(shop: Checkout) -> None
     assert FOLLOWED_VARIABLE not in shop.deliver("vite", profiles="production").variables
 
 
+LOAD = "from dotenv import load_dotenv\nload_dotenv()"
+RELOAD = "uvicorn app:app --reload"
+
+
 @pytest.mark.parametrize(
-    ("command", "loaders", "profiles", "is_set"),
+    ("command", "files", "profiles", "is_set"),
     [
-        ("uvicorn app:app --reload", PYTHON, "", False),
-        ("uv run uvicorn app:app --reload", PYTHON, "", False),
-        ("uvicorn app:app", PYTHON, "", True),
-        ("uvicorn app:app --reload", NODE, "", True),
-        ("uvicorn app:app --reload", PYTHON, "production", True),
+        (RELOAD, {"app.py": LOAD}, "", False),
+        (f"uv run {RELOAD}", {"app.py": "import config", "config.py": LOAD}, "", False),
+        (RELOAD, {"app/__init__.py": "from .core import config", "app/core/config.py": LOAD}, "", False),
+        ("uvicorn app.main:api --reload", {"src/app/main.py": "from . import a", "src/app/a.py": LOAD}, "", False),
+        ("gunicorn --reload shop.wsgi", {"shop/wsgi.py": "'shop.settings'", "shop/settings.py": LOAD}, "", False),
+        ("uvicorn app:app", {"app.py": LOAD}, "", True),
+        (RELOAD, {"app.py": LOAD}, "production", True),
+        (RELOAD, {"app.py": "import os", "scripts/seed.py": f"import app\n{LOAD}"}, "", True),
+        (RELOAD, {"app.py": "import (", "Makefile": f"dev:\n\t{RELOAD} --env-file .env"}, "", True),
     ],
 )
-def test_a_reloading_server_s_settings_are_left_to_its_loader(shop: Checkout, command, loaders, profiles, is_set):
-    shop.add({".env": "URL=one", ".env.production": "OTHER=1"}, loaders, toml=PRODUCTION)
+def test_a_reloading_server_s_settings_are_left_to_its_app_s_loader(shop: Checkout, command, files, profiles, is_set):
+    shop.add({".env": "URL=one", ".env.production": "OTHER=1", **files}, PYTHON, toml=PRODUCTION)
     assert ("URL" in shop.deliver(command, profiles=profiles).variables) == is_set
+
+
+_READ = "require('fs').readFileSync('.env');"
 
 
 @pytest.mark.external
@@ -81,7 +95,19 @@ def test_a_new_node_process_follows_an_edit_or_leaves_it_to_its_loader(shop: Che
     shop.write(edit)
     for name in edit:
         os.utime(name, (1, 1))
-    printed = subprocess.check_output([node, *options, "-p", "process.env.URL"], env=environment, text=True)
+    printed = subprocess.check_output([node, *options, "-p", f"{_READ} process.env.URL"], env=environment, text=True)
+    assert printed.strip() == expected
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(("code", "expected"), [("", "one"), ("process.loadEnvFile();", "${HOST}/two")])
+def test_a_node_process_keeps_a_built_setting_unless_it_loads_the_file(shop: Checkout, code, expected):
+    (node,) = require("node")
+    shop.add(FILES, NODE)
+    environment = {**os.environ, **shop.deliver("nodemon app.js").environment}
+    shop.write({".env": "URL=${HOST}/two"})
+    os.utime(".env", (1, 1))
+    printed = subprocess.check_output([node, "-p", f"{code} process.env.URL"], env=environment, text=True)
     assert printed.strip() == expected
 
 

@@ -78,6 +78,24 @@ def test_without_a_loader_tests_get_the_values_of_their_file(shop: Checkout, com
     assert shop.deliver("node app.js").variables.items() >= {("KEY", "dev"), ("PORT", "1")}
 
 
+def test_without_a_loader_the_app_does_not_get_the_values_of_the_tests(shop: Checkout):
+    scripts = {"test": "node prepare.js && jest", "go": "jest && node app.js", "ready": "node prepare.js && jest"}
+    shop.add({".env": "PORT=1", ".env.test": "MOCK_PAYMENTS=1", "package.json": json.dumps({"scripts": scripts})})
+    with pytest.raises(ConflictError, match="their own MOCK_PAYMENTS") as raised:
+        shop.deliver("npm run go")
+    assert "`jest`" in raised.value.hint
+    for command in ("npm test", "npm run ready", "NODE_ENV=test npm run go"):
+        assert shop.deliver(command).variables["MOCK_PAYMENTS"] == "1"
+
+
+@pytest.mark.parametrize("loader", ["shell", "make", "compose"])
+def test_an_app_that_is_started_without_its_script_gets_what_the_tests_also_set(shop: Checkout, loader):
+    shop.add({".env": "KEY=dev # reference\nPORT=1", ".env.test": "KEY=test\nPORT=2"}, loader)
+    assert shop.deliver("python app.py").variables.items() >= {("KEY", "dev"), ("PORT", "1")}
+    for command in ("pytest", "make test", "./start.sh"):
+        assert shop.deliver(command).variables.keys().isdisjoint({"KEY", "PORT"})
+
+
 def test_the_file_of_the_tests_sets_no_excluded_or_dangerous_variable(shop: Checkout):
     shop.add({**COMMENT, ".env.test": "KEY=test\nPORT=2\nLD_PRELOAD=./a.so"})
     assert shop.deliver("jest", excluded=["KEY"]).variables == {"PORT": "2"}

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 _RIVAL_SUFFIXES: Final = (".local", ".development", ".development.local")  # a line that is added there wins
 # make's `NODE_OPTIONS ?=` would keep the preload in place of its own value, and a container lacks the file.
 _OTHER_STARTERS: Final = ("docker", "docker-compose", "podman", "podman-compose", "make", "just", "task", "sh", "bash")
+_WRAPPER: Final = r"(?:^|[\s/\"'])(?:dotenv|dotenv-cli|dotenvx|env-cmd|dx run)\s"
 
 
 def starts_only_node(argv: Sequence[str], environment: Mapping[str, str]) -> bool:
@@ -43,7 +44,10 @@ def starts_only_node(argv: Sequence[str], environment: Mapping[str, str]) -> boo
     words = re.findall(r"[\w.-]+", text)
     # With `--permission`, Node may not read the preload.
     has_obstacle = any(word.endswith((".sh", "-permission")) for word in (*words, *options.split()))
-    return not has_obstacle and {*_OTHER_STARTERS, NODE_OPTIONS}.isdisjoint(words)
+    if has_obstacle or not {*_OTHER_STARTERS, NODE_OPTIONS}.isdisjoint(words):
+        return False
+    # A wrapper reads the file once, so its values stay in plaintext too.
+    return not re.search(_WRAPPER, text)
 
 
 def describe_followed(layouts: Mapping[str, DotenvLayout], values: Mapping[str, str]) -> str | None:

@@ -73,6 +73,22 @@ class MixedCommand:
             _reject_tests(layout, name, steps, [*test_paths, *task_paths], is_withheld=is_withheld)
         return winners
 
+    def reject_shared_values(self, names: Sequence[str]) -> None:
+        """Stop a command whose app would get these values, which are set for its tests.
+
+        Raises:
+            ConflictError: a step after the tests runs the project's own code.
+        """
+        if not names or _is_meant_for_tests(self._argv, self._environment):
+            return
+        test = next(filter(_may_run_tests, self._steps), None)
+        if test is not None and _has_other_step(self._steps, names[0], self._argv, is_withheld=True):
+            raise ConflictError(
+                f"the command runs tests, which have their own {join_first(names)}, and other programs, "
+                "which must not get that; one environment cannot have both",
+                hint=_advise_starting_apart(test),
+            )
+
     def _select_task_paths(self, name: str, winners: Sequence[str]) -> list[str]:
         """Return the runners' files among the winners, if a task's own value wins while another task may lack one."""
         return [path for path in winners if identify_runner(path) and not self._runners.has_own_value_throughout(name)]
@@ -197,6 +213,9 @@ def _make_error(layout: DotenvLayout, name: str, path: str, test: Step) -> Confl
     return ConflictError(
         f"the command runs tests, which take {join_first(names)} from {format_path(path)}, "
         "and other programs, which need the stored value; one environment cannot have both",
-        hint=f"give `{test.line}` and the app a `fw run --` each, on the command line or inside the script; "
-        f"if only the tests use the value, run `fw run {options} -- COMMAND`",
+        hint=f"{_advise_starting_apart(test)}; if only the tests use the value, run `fw run {options} -- COMMAND`",
     )
+
+
+def _advise_starting_apart(test: Step) -> str:
+    return f"give `{test.line}` and the app a `fw run --` each, on the command line or inside the script"

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.paths import get_current_directory
 from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES
+from factorywager.project.dotenv.syntax.loaders import PYTHON
 from factorywager.project.location import is_within
 lazy from factorywager.project.dotenv.delivery.runner_files import RunnerFiles
+lazy from factorywager.project.survey.files import match_path
 lazy from factorywager.project.survey.mode_files import read_started_scripts
 lazy from factorywager.project.survey.scripts.command_steps import find_certain_step
 lazy from factorywager.project.survey.scripts.compose_command import parse_compose_command
@@ -23,12 +25,14 @@ lazy from factorywager.project.survey.scripts.next_dev import find_dev_server
 lazy from factorywager.project.survey.scripts.package_scripts import find_scripts
 lazy from factorywager.project.survey.scripts.programs import (
     always_runs_tests,
+    find_runtime,
     is_tooling,
     list_evident_steps,
     only_tests_or_lints,
 )
 lazy from factorywager.project.survey.scripts.started_code import read_started_code
 lazy from factorywager.project.survey.scripts.tested_apps import find_app, list_started_apps
+lazy from factorywager.project.survey.server_imports import list_loaded_patterns
 lazy from factorywager.project.survey.tasks.make_recipes import list_all_steps, runs_only_tests
 lazy from factorywager.project.survey.tasks.outline import read_reachable_text
 
@@ -205,6 +209,17 @@ class StartedCommand:
         if find_dev_server(self.argv, directory) != "next":
             return []
         return [os.path.join(directory, name) for name in USUAL_NAMES]
+
+    def is_loaded_on_reload(self, path: str) -> bool:
+        """Whether the command is a Python server with ``--reload``, whose app loads a file each time that it starts."""
+        return any(match_path(path, pattern) for pattern in self._patterns_on_reload)
+
+    @cached_property
+    def _patterns_on_reload(self) -> list[str]:
+        step = self.certain_step if "--reload" in self.argv else None
+        if step is None or find_runtime(step.words[0]) != PYTHON:
+            return []
+        return list_loaded_patterns(step.argv, step.folder)
 
     def may_name_compose_file(self, layout: DotenvLayout) -> bool:
         """Whether it may give Compose a file in place of ``.env``. This spares most runs the full check."""
