@@ -4,7 +4,8 @@ Plugins add functions, so no list of names is complete. But varlock takes every 
 fails if it does not know the name, so no password in such a file looks like one.
 """
 
-from collections.abc import Sequence
+import re
+from collections.abc import Buffer, Sequence
 from typing import Final
 
 from factorywager.detection.indirect_values import EVIDENT_CALL
@@ -39,6 +40,11 @@ def mark_calls(raw: bytes, found_values: Sequence[FoundValue], schema: str) -> l
         written = b"".join(raw[slot.begin : slot.end] for slot in value.slots[-1:]).decode(errors="replace")
         marked.append(value._replace(origin=CALL) if is_call(written, schema) else value)
     return marked
+
+
+def has_call_shape(value: Buffer) -> bool:
+    """Whether a value looks like ``name(…)``. It is not copied."""
+    return re.fullmatch(_CALL.expression.encode(), value) is not None
 
 
 def is_call(written: str, schema: str) -> bool:

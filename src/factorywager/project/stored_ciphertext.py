@@ -16,6 +16,7 @@ from .outcome import ValueOutcome, ValueStatus
 from .survey.files import read_folder, read_text
 
 if TYPE_CHECKING:
+    from .dotenv.layout import DotenvLayout
     from .resolver import Resolver
 
 
@@ -48,21 +49,25 @@ def reject_calls(resolver: Resolver, outcomes: Sequence[ValueOutcome]) -> dict[s
     varlock takes a variable of its environment literally, so no program can use one.
     """
     failures: dict[str, ValueOutcome] = {}
+    schemas: dict[DotenvLayout, str] = {}
     for outcome in filter(resolver.dotenv.is_stored, outcomes):
         if outcome.value is None or outcome.declaration.file is not None:
             continue
         # Only an import has stored calls.
-        if outcome.name not in resolver.dotenv.layout_by_variable or outcome.status is ValueStatus.DEFAULTED:
+        layout = resolver.dotenv.layout_by_variable.get(outcome.name)
+        if layout is None or outcome.status is ValueStatus.DEFAULTED:
             continue
-        if varlock.is_stored_call(outcome.value.reveal(), _read_schemas(resolver, outcome.name)):
+
+        if layout not in schemas:
+            schemas[layout] = _read_schemas(resolver, layout)
+        if varlock.is_stored_call(outcome.value.reveal(), schemas[layout]):
             hint = _advise_on_call(resolver, outcome.name)
             failures |= _fail([outcome], CorruptError("found a function call of varlock instead of a value", hint=hint))
     return failures
 
 
-def _read_schemas(resolver: Resolver, name: str) -> str:
-    """Return the text of varlock's schemas in the project's folder, and beside a variable's imported files."""
-    layout = resolver.dotenv.layout_by_variable[name]
+def _read_schemas(resolver: Resolver, layout: DotenvLayout) -> str:
+    """Return the text of varlock's schemas in the project's folder, and beside a layout's imported files."""
     folders = {resolver.project.directory, *(os.path.dirname(layout.resolve_path(file)) for file in layout.table.files)}
     return "\n".join(read_text(os.path.join(folder, varlock.SCHEMA_NAME)) for folder in folders)
 
