@@ -215,11 +215,11 @@ class Judgement(NamedTuple):
     must_stay: bool = False
 
 
-def judge_found_value(found_value: FoundValue, *, example: bool = False) -> Judgement:
+def judge_found_value(found_value: FoundValue, *, example: bool = False, may_be_call: bool = True) -> Judgement:
     """Judge a value of a file.
 
     Args:
-        example: see `judge_value`.
+        example, may_be_call: see `judge_value`.
     """
     if found_value.is_exported and not example and (text := found_value.value.strip(_SPACE)):
         token = identify_token(text)
@@ -229,7 +229,11 @@ def judge_found_value(found_value: FoundValue, *, example: bool = False) -> Judg
         return Judgement(suspicion, found_value.origin.description, must_stay=True)
 
     judgement = judge_value(
-        found_value.label or found_value.key, found_value.value, secret=found_value.secret, example=example
+        found_value.label or found_value.key,
+        found_value.value,
+        secret=found_value.secret,
+        example=example,
+        may_be_call=may_be_call,
     )
     if found_value.origin is None:
         return judgement
@@ -253,18 +257,21 @@ def find_suspicion(key: str, value: str) -> Suspicion | None:
     return None if suspicion is None or _is_reference_or_placeholder(text, token) else suspicion
 
 
-def judge_value(key: str, value: str, *, secret: bool | None = None, example: bool = False) -> Judgement:
+def judge_value(
+    key: str, value: str, *, secret: bool | None = None, example: bool = False, may_be_call: bool = True
+) -> Judgement:
     """Judge a value by its name and its text.
 
     Args:
         key: its name in the file, or the name that stands beside it.
         secret: whether the file's format knows it to be a secret, or to be none; ``None`` if it knows neither.
         example: whether the file is an example (``.env.example``), in which ``password`` is not a password.
+        may_be_call: see `describe_indirect_value`.
     """
     text = value.strip(_SPACE)
     if not text:
         return Judgement(None, _EMPTY)
-    what = describe_indirect_value(text)
+    what = describe_indirect_value(text, may_be_call=may_be_call)
     if what is not None:
         return Judgement(None, what, must_stay=True)
     # dotenvx finds its private key by this line.

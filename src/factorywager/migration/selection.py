@@ -192,7 +192,9 @@ def find_secret_reason(source: ValueFile, found_value: FoundValue) -> str | None
 
 def classify_value(source: ValueFile, found_value: FoundValue) -> Judgement:
     """The classification of a file's value."""
-    judgement = judge_found_value(found_value, example=is_example(source.given_path or ""))
+    # In a dotenv file, only varlock evaluates calls, and `read_value_file` has marked those.
+    is_dotenv = source.format is not None and source.format.name == "dotenv"
+    judgement = judge_found_value(found_value, example=is_example(source.given_path or ""), may_be_call=not is_dotenv)
     is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
     # `op run` also resolves a reference within a longer text.
     if is_variable and not judgement.must_stay and has_op_reference(found_value.value):

@@ -14,6 +14,7 @@ from .dotenv.syntax.lines import index_lines
 from .hints import HintBuilder, format_project_command
 from .outcome import ValueOutcome, ValueStatus
 from .survey.files import read_folder, read_text
+lazy from .survey.varlock_files import read_schema
 
 if TYPE_CHECKING:
     from .dotenv.layout import DotenvLayout
@@ -69,7 +70,7 @@ def reject_calls(resolver: Resolver, outcomes: Sequence[ValueOutcome]) -> dict[s
 def _read_schemas(resolver: Resolver, layout: DotenvLayout) -> str:
     """Return the text of varlock's schemas in the project's folder, and beside a layout's imported files."""
     folders = {resolver.project.directory, *(os.path.dirname(layout.resolve_path(file)) for file in layout.table.files)}
-    return "\n".join(read_text(os.path.join(folder, varlock.SCHEMA_NAME)) for folder in folders)
+    return "\n".join(map(read_schema, folders))
 
 
 def _advise_on_call(resolver: Resolver, name: str) -> str:

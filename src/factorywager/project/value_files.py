@@ -3,6 +3,7 @@
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.errors import CorruptError, NotFoundError
@@ -16,7 +17,6 @@ from factorywager.system.files.reading import (
     STDIN,
     FileKind,
     describe_path,
-    read_file_text,
     read_user_file,
     read_user_file_flow,
 )
@@ -25,6 +25,7 @@ lazy from factorywager.formats.password_managers.keepass import is_database
 lazy from factorywager.formats.recognition import detect_format
 
 lazy from .keepass_process import read_keepass
+lazy from .survey.varlock_files import is_read_by_varlock, read_schema
 
 if TYPE_CHECKING:
     from factorywager.formats.found import Format
@@ -121,12 +122,15 @@ def read_value_file(
     else:
         values = kind.read(raw, title, os.environ)
     if kind.name == "dotenv" and any("(" in value.value for value in values):
-        schema_path = os.path.join("" if path is None else os.path.dirname(filename), varlock.SCHEMA_NAME)
-        schema = yield Work(lambda: read_file_text(schema_path, MAX_FILE_BYTES), deadline)
-        values = varlock.mark_calls(raw, values, schema)
+        # A pipe counts as the current folder's .env.
+        values = yield Work(partial(_mark_calls, raw, values, ".env" if path is None else filename), deadline)
     if path is None and kind.name == "dotenv":
         values = sops.flag_ambiguous(raw, values)
     return ValueFile(title, path, kind, raw, values)
+
+
+def _mark_calls(raw: bytes, values: Sequence[FoundValue], path: str) -> list[FoundValue]:
+    return varlock.mark_calls(raw, values, read_schema(os.path.dirname(path)), is_read=is_read_by_varlock(path))
 
 
 def _detect_format(raw: bytes, title: str) -> Format:

@@ -2,13 +2,12 @@
 
 import pytest
 
-from factorywager.detection.indirect_values import describe_indirect_value
 from factorywager.formats import dotenv, sops, varlock
 from harness.isolated import Isolated
 from harness.parts import node_home
 from harness.writers import peer
 
-from .workshop import SECRET, import_files, read, run_env
+from .workshop import SECRET, import_files, read, read_lines, run_env
 
 _SCHEMA = "# @defaultRequired=false\n# ---\nDB_PASSWORD=\n"
 _PLUGIN_SCHEMA = f"# @plugin(./own.js)\n{_SCHEMA}"
@@ -20,18 +19,16 @@ _PLUGIN_SCHEMA = f"# @plugin(./own.js)\n{_SCHEMA}"
         'jsonKey($CONFIG, "db.password")',
         'bwp("Shop/database", field=password)',
         "protonPass(pass://Shop/database/password)",
-        "ifs(forEnv(dev), a1, b2)",
-        "kp()",
-        "bwp(database)",
+        "exec(`pass show db`)",
     ],
 )
-def test_a_call_is_no_value(value):
-    assert describe_indirect_value(value) == "an instruction"
+def test_a_function_of_varlock_with_code_as_its_argument_is_a_call_in_any_project(value):
+    assert varlock.is_call(value, is_read=False)
 
 
 @pytest.mark.parametrize("value", ["hunter(2024)", "pass(word)", "xK9($fj2!Lq)", "aB3('x9Zq)", "q7(x(9Lm)", "Tr0ub()"])
 def test_a_password_with_parentheses_is_a_value(value):
-    assert describe_indirect_value(value) is None
+    assert not varlock.is_call(value, is_read=False)
 
 
 @pytest.mark.parametrize("line", ["import --all", "migrate .env --all", "import - --all"])
@@ -45,9 +42,48 @@ def test_any_unquoted_call_stays_beside_a_varlock_schema(command, line):
 
 @pytest.mark.parametrize("files", [{}, {".env.schema": "DB_PASSWORD=\n"}], ids=["alone", "dotenv-extended"])
 def test_a_password_with_parentheses_moves_without_varlock(command, files):
-    import_files(command, {".env": "DB_PASSWORD=hunter(2024)\n", **files})
-    assert "hunter" not in read(command, ".env")
-    assert run_env(command)["DB_PASSWORD"] == "hunter(2024)"
+    values = ["hunter(2024)", "kp(8Hq2xLm9)", "a(b(1))", "ab(cd(1))", "op(8Hq2xLm9)", "secret(8Hq2xLm9)", "if(8Hq2)"]
+    passwords = {f"DB{number}_PASSWORD": value for number, value in enumerate(values)}
+    import_files(command, {".env": "".join(f"{name}={value}\n" for name, value in passwords.items()), **files})
+    assert "(" not in read_lines(command, ".env")
+    assert run_env(command) == passwords
+    command.fw("check")
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {".env.schema": _SCHEMA},
+        {"package.json": '{"devDependencies": {"varlock": "1.26.0"}}'},
+        {"package.json": '{"scripts": {"dev": "varlock run -- node app.js"}}'},
+    ],
+    ids=["schema", "dependency", "script"],
+)
+def test_import_names_a_line_that_it_leaves_to_varlock_and_moves_it_once_it_is_quoted(command, files):
+    said = import_files(command, {".env": "DB_PASSWORD=kp(8Hq2xLm9)\n", **files})
+    assert "because varlock takes an unquoted name(...) for a function call:\n  DB_PASSWORD\n" in said
+    assert "8Hq2xLm9" not in said
+    assert read(command, ".env") == "DB_PASSWORD=kp(8Hq2xLm9)\n"
+
+    assert "varlock" not in import_files(command, {".env": 'DB_PASSWORD="kp(8Hq2xLm9)"\n'})
+    assert "8Hq2xLm9" not in read(command, ".env")
+    assert run_env(command) == {"DB_PASSWORD": "kp(8Hq2xLm9)"}
+
+
+def test_a_call_stays_in_a_file_that_loads_a_plugin(command):
+    import_files(command, {".env": f"# @plugin(./own.js)\n# ---\nDB_PASSWORD=kp(db)\nAPI_TOKEN={SECRET}\n"})
+    assert run_env(command) == {"API_TOKEN": SECRET}
+
+
+def test_a_password_moves_from_a_file_that_varlock_does_not_load(command):
+    import_files(command, {"app.env": "DB_PASSWORD=kp(8Hq2xLm9)\n", ".env.schema": _SCHEMA}, "app.env")
+    assert "8Hq2xLm9" not in read(command, "app.env")
+
+
+def test_import_leaves_a_quoted_password_that_run_would_reject_as_a_stored_call(command):
+    files = {".env": f'DB_PASSWORD="kp(8Hq2xLm9)"\nAPI_TOKEN={SECRET}\n', ".env.schema": _PLUGIN_SCHEMA}
+    assert "DB_PASSWORD stays in .env: once stored" in import_files(command, files, status=20)
+    assert run_env(command)["API_TOKEN"] == SECRET
 
 
 @pytest.mark.parametrize(
@@ -57,6 +93,8 @@ def test_a_password_with_parentheses_moves_without_varlock(command, files):
         ('jsonKey($CONFIG, "db.password")', [_SCHEMA, _PLUGIN_SCHEMA]),
         ("randomHex(32)", [_SCHEMA, _PLUGIN_SCHEMA]),
         ('ownPlugin("db")', [_PLUGIN_SCHEMA]),
+        ("ownPlugin(forEnv(dev))", [_PLUGIN_SCHEMA]),
+        ("kp(8Hq2xLm9)", [_PLUGIN_SCHEMA]),
         ("hunter(2024)", []),
         ("secret(2024)", []),
         ("xK9($fj2!Lq)", []),

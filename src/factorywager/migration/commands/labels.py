@@ -22,6 +22,7 @@ _SKIPS: Final = {
     "made of a template": "a template",
     "a variable": "refers to another variable",
     "an instruction": "a directive for another tool",
+    "like a function call of varlock": "once stored, it would pass for a call of varlock; choose another password",
     "encrypted, or to be": "marked for encryption",
     "a reference of vals (ref+)": "a vals reference (ref+)",
 }
