@@ -102,6 +102,8 @@ def test_documented_signatures_can_be_evaluated(name: str) -> None:
         thing = getattr(module, member)
         is_own = getattr(thing, "__module__", name) == name and not member.startswith("_")
         if is_own or DOCUMENTED[name] or hasattr(module, "__all__"):
+            if inspect.isclass(thing):
+                assert isinstance(inspect.get_annotations(thing), dict)
             for function in _list_functions(thing):
                 assert inspect.signature(function)
                 assert isinstance(get_type_hints(function), dict)

@@ -36,7 +36,7 @@ class Keyring(KeyringBackend):
     priority = _OPT_IN_PRIORITY
     store: str | None = None
 
-    _opened: tuple[str | None, Passwords] | None = None
+    _opened: "tuple[str | None, Passwords] | None" = None  # noqa: UP037 - `inspect.get_annotations` would evaluate it
 
     def get_password(self, service: str, username: str | None) -> str | None:
         """Return this user's password, or ``None``. Without a user name, choose one as `get_credential` does.
