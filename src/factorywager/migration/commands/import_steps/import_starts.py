@@ -35,7 +35,15 @@ class StartCommands:
         self._profile = profile
         self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
 
-    def list_by_profile(self) -> Iterator[tuple[str | None, str]]:
+    def list_steps(self, *, only_profiles: bool = False) -> list[tuple[str, str]]:
+        """The label and the command of each start. Those after the first are named after their profiles."""
+        steps: list[tuple[str, str]] = []
+        for profile, command in self._list_by_profile():
+            if profile or not only_profiles:
+                steps.append((f"With {profile}" if steps else "Start your app", command))
+        return steps
+
+    def _list_by_profile(self) -> Iterator[tuple[str | None, str]]:
         """Each profile that got secrets, with the command that starts the app in it."""
         apps: dict[str | None, dict[str, None]] = {None: {}}  # the folders, by the profile that they need
         for plan in self._batch.plans:
