@@ -231,11 +231,40 @@ def test_migrate_from_stdin_reports_sops_values_that_dotenv_parsing_would_alter(
     command: CommandLine, value: str
 ) -> None:
     _encrypt(command, ".env", f"PLAIN=Rk3vQ9\nDB_PASSWORD={value}\n")
-    done = command.fw("migrate - --format dotenv --all", stdin=_sops(command, "decrypt", ".env"))
+    plain = _sops(command, "decrypt", ".env")
+    (command.directory / ".env").unlink()
+    done = command.fw("migrate - --format dotenv --all", stdin=plain)
     assert "DB_PASSWORD" in done.err
     if "if this is sops output" not in done.err:
         command.fw("get db-password", status=3)
     assert "PLAIN" not in done.err
+
+
+@pytest.mark.parametrize("value", ['"Xk29fjq8Zm"', "'Xk29fjq8Zé'", "Xk29fjq8Zm #1", "Xk29\\nfjq8Zm"])
+def test_import_stops_at_a_piped_value_that_sops_means_differently(command: CommandLine, value: str) -> None:
+    (command.directory / "deploy").mkdir()
+    _encrypt(command, "deploy/app.env", f"# a\nAPI_TOKEN=Rk3vQ9xLm2\nDB_PASSWORD={value}\nEMPTY=\nA_unencrypted=1\n")
+    plain = _sops(command, "decrypt", "deploy/app.env")
+    assert "`fw secret migrate deploy/app.env`" in command.fw("migrate - --all", stdin=plain, status=12).unwrapped
+    assert "`fw import deploy/app.env`" in command.fw("import - --yes", stdin=plain, status=12).unwrapped
+    assert command.fw("list --json").json() == []
+
+    command.fw("import deploy/app.env")
+    assert _run(command) == _read_added(command, _sops(command, "exec-env", "deploy/app.env", shlex.join(_DUMP)))
+
+
+def test_import_takes_piped_values_that_sops_has_not_printed_or_means_alike(command: CommandLine) -> None:
+    _encrypt(command, "app.env", 'API_TOKEN=Rk3vQ9xLm2\nDB_PASSWORD="Xk29fjq8Zm"\n')
+    command.fw("import - --only API_TOKEN", stdin=_sops(command, "decrypt", "app.env"))
+    command.fw("import - --yes", stdin='API_TOKEN="Rk3vQ9xLm2"\n')  # as Doppler or varlock prints it
+    assert command.fw("get API_TOKEN").text == "Rk3vQ9xLm2\n"
+
+
+def test_a_decrypted_file_loses_its_quotes_as_with_a_dotenv_loader(command: CommandLine) -> None:
+    _encrypt(command, "app.env", 'DB_PASSWORD="Xk29fjq8Zm"\n')
+    _sops(command, "decrypt", "--output", ".env", "app.env")
+    command.fw("import .env")
+    assert _run(command) == {"DB_PASSWORD": "Xk29fjq8Zm"}
 
 
 def test_import_skips_a_value_that_dotenvx_has_encrypted_too(command: CommandLine) -> None:

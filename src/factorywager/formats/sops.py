@@ -5,7 +5,7 @@ data key beside them.  After a change to any value it can no longer decrypt the 
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 lazy import json
 
@@ -19,6 +19,7 @@ _MAC: Final = re.compile(rb"""(?:\bsops_|\b)mac["']?\s{0,80}[:=]\s{0,80}["']?ENC
 _METADATA: Final = re.compile(r"(?:\A|\.)sops[._]")
 _TYPES: Final = {"yaml": rb"^sops:[ \t]*\r?$", "ini": rb"^\[sops\]", "dotenv": rb"^sops_mac="}
 _QUOTED: Final = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*\"""", re.DOTALL)
+_DATA: Final = re.compile(r"ENC\[AES256_GCM,data:([A-Za-z0-9+/]*)")
 _PIPED: Final = (
     "if this is sops output, the value was misread, because sops treats spaces and # as part of a value and \\n as a "
     "newline; pass the encrypted file to `fw secret migrate` instead"
@@ -75,6 +76,27 @@ def read_dotenv(plain: bytes, file: str) -> dict[str, str]:
     if not all(sign for _, sign, _ in lines):
         raise CorruptError(f"{file}: expected NAME=VALUE on every line that sops printed")
     return {name: value.replace("\\n", "\n") for name, _, value in lines}
+
+
+def is_plaintext_of(plain: Mapping[str, str], raw: bytes) -> bool:
+    """Whether these results of `read_dotenv` are from an encrypted dotenv file, as far as that shows without its key.
+
+    sops leaves the names readable, and a ciphertext of AES-GCM is exactly as long as its value.
+    """
+    if detect_type(raw) != "dotenv":
+        return False
+    try:
+        encrypted = read_dotenv(raw, "")
+    except CorruptError:
+        return False
+    return all(name in encrypted and _may_decrypt_to(encrypted[name], value) for name, value in plain.items())
+
+
+def _may_decrypt_to(written: str, value: str) -> bool:
+    data = _DATA.match(written)
+    if data is None:  # it is empty, or sops was told to leave it
+        return written == value
+    return len(data[1]) * 3 // 4 == len(value.encode())  # base64 without its padding
 
 
 def flag_ambiguous(raw: bytes, found_values: Sequence[FoundValue]) -> list[FoundValue]:
