@@ -62,6 +62,8 @@ def _describe_without(project: Project, variable: str) -> dict[str, Any]:
     document = {key: value for key, value in project.manifest.document.items() if key != "origins"}
     for key in ("secrets", "homes"):
         document[key] = {name: value for name, value in document[key].items() if name != variable}
+    for key in ("listed", "narrowed"):  # a manifest has neither key while its list is empty
+        document[key] = [name for name in document.get(key, ()) if name != variable]
     document["dotenv"] = [
         {**table, "variables": [name for name in table["variables"] if name != variable]}
         for table in document.get("dotenv", ())
