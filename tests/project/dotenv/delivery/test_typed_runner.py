@@ -33,4 +33,4 @@ def test_honcho_stops_before_it_mixes_two_profiles(shop: Checkout):
 def test_a_runner_in_another_folder_does_not_read_the_file(shop: Checkout, monkeypatch):
     shop.add({**FILES, "worker/Procfile": "job: python job.py"}, toml=PRODUCTION)
     monkeypatch.chdir("worker")
-    assert shop.deliver("honcho start", profiles="production").variables["HOST"] == "live"
+    assert "FW_FOREMAN_VARIABLES" not in shop.deliver("foreman start", profiles="production").variables
