@@ -69,7 +69,7 @@ def test_rotate_reports_the_team_file_of_a_restricted_profile(tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"])
-def test_rotate_fails_for_an_inherited_secret_and_suggests_the_profile_that_stores_it(
+def test_rotate_fails_for_a_secret_of_development_and_suggests_the_profile_that_stores_it(
     tmp_path: Path, name: str
 ) -> None:
     team = Offboarding(tmp_path)
@@ -79,10 +79,9 @@ def test_rotate_fails_for_an_inherited_secret_and_suggests_the_profile_that_stor
     team.alice.fw("team restrict production carol")
     team.alice.share()
     team.carol.git("pull -q")
-    team.carol.fw("setup")  # production inherits only in a developer's checkout
     user = getattr(team, name)
     done = user.fw(f"rotate NEW_TOKEN --driver generated {PRODUCTION}", status=3)
     assert "is stored in" not in done.err, done
-    assert "is inherited" in done.err, done
+    assert "only the default profile has a value" in done.err, done
     assert "pass `--profile default`" in done.err
     user.fw("rotate NEW_TOKEN --driver generated --profile default")

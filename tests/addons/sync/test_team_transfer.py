@@ -204,7 +204,7 @@ def test_profiles_team_value_wins_over_a_local_copy_inherited_from_the_default_p
     bob.fw("team pull API_TOKEN DB_PASSWORD")
     bob.fw("setup")
 
-    done = bob.fw("run --profile staging -- printenv API_TOKEN DB_PASSWORD")
+    done = bob.fw("run --profile default,staging -- printenv API_TOKEN DB_PASSWORD")
     assert done.text.split() == ["staging-value", f"db-{OLD}"]
     assert bob.fw("get API_TOKEN --profile staging").out == b"staging-value\n"
     assert bob.fw("project explain API_TOKEN --profile staging").out.startswith(b"API_TOKEN comes from team")
