@@ -26,7 +26,8 @@ if TYPE_CHECKING:
     from .search import ChainLookup
 
 _ADVICE: Final = (
-    "fetch the main branch, or copy its factorywager*.team files here "
+    "fetch the main branch, as with `git fetch origin main:refs/remotes/origin/main`, "
+    "or copy its factorywager*.team files here "
     "(if that change was discarded or reverted, run `fw team trust`)"
 )
 

@@ -29,6 +29,7 @@ _FILES = {
         ("npm run lint", {}, False),
         ("npm run check", {"scripts/copy.js": "load('.env.production')"}, False),
         ("npx vitest run", {"setup.js": "load(`.env.${process.env.NODE_ENV}`)"}, False),
+        ("npm run lint", {"app.js": "load(`.env.${process.env.STAGE}`)"}, False),
         ("python -m pytest", {}, False),
         ("python -m ruff check", {}, False),
         ("make check", {"Makefile": "check:\n\teslint .\n\tjest\n"}, False),

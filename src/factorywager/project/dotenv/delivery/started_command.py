@@ -170,6 +170,11 @@ class StartedCommand:
         return only_tests_or_lints(list_evident_steps(self.argv), may_test="test" in self.modes)
 
     @cached_property
+    def only_lints(self) -> bool:
+        """Whether the command evidently starts nothing but linters."""
+        return only_tests_or_lints(list_evident_steps(self.argv), may_test=False)
+
+    @cached_property
     def runs_tests(self) -> bool:
         """Whether the command shows tests, or starts a shell script or a target of make that does."""
 
