@@ -44,15 +44,14 @@ def collect_mentions(directory: str, top: str, *, counts_frameworks: bool = True
     texts = []
     for path in paths[:MAX_SOURCE_FILES]:
         text = read_text(path)
-        if counts_frameworks and chooses_by_mode(path, text):
+        if counts_frameworks and _chooses_by_mode(path, text):
             return ".env.${mode}"
         if ".env" in text.replace("process.env", "").replace("os.environ", ""):
             texts.append(remove_comments(text))
     return "\n".join(texts)
 
 
-def chooses_by_mode(path: str, text: str) -> bool:
-    """Whether a file shows a framework or an option that chooses dotenv files by the mode."""
+def _chooses_by_mode(path: str, text: str) -> bool:
     name = os.path.basename(path)
     if any(re.search(pattern, text) for file, pattern in _MODE_SIGNS if file == name):
         return True

@@ -53,7 +53,7 @@ class FolderDelivery:
         self.modes: set[str] = set()
         self.layouts: list[DotenvLayout] = []
         self.reader = LineReader(request, router)
-        self.references = ReferenceVariables(resolver, request, self.variables, self.reader.secrets, router.fallbacks)
+        self.references = ReferenceVariables(resolver, request, self.variables, self.reader.secrets)
 
     def turn_comments_into_references(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
         """Rewrite a secret's comment as a reference if another dotenv file has come to set the variable too."""

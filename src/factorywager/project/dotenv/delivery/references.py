@@ -1,6 +1,6 @@
 """Give the variable of a ``${FW_…}`` reference the text from which a folder's loaders make the secret."""
 
-from collections.abc import Container, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError
@@ -33,7 +33,6 @@ class ReferenceVariables:
     Args:
         variables: receives them.
         secrets_to_mask: receives each escaped value, with its variable.
-        fallbacks: see `VariableRouter`.
 
     Attributes:
         values: the secrets by their references' variables, before they are encoded for a loader.
@@ -46,13 +45,11 @@ class ReferenceVariables:
         request: DeliveryRequest,
         variables: dict[str, str],
         secrets_to_mask: list[tuple[str, str]],
-        fallbacks: Container[str],
     ) -> None:
         self._resolver = resolver
         self._request = request
         self._variables = variables
         self._secrets_to_mask = secrets_to_mask
-        self._fallbacks = fallbacks
         self.values: dict[str, str] = {}
         self.loaders_to_preload: set[DotenvLoader] = set()
 
@@ -85,7 +82,7 @@ class ReferenceVariables:
             value = ""
 
         # A loader that cannot expand references needs either the plain variable or a preload script.
-        relies_on_plain = has_caller_value or (name in plain and name not in self._fallbacks)
+        relies_on_plain = has_caller_value or name in plain
         if not would_alter_plain and _needs_plain_variable(layout, file, line, value):
             relies_on_plain = True  # if the router withheld it, it has told the user why
         if TURBO in layout.table.loaders:
