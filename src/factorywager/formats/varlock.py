@@ -32,12 +32,10 @@ _ONCE_IMPORTED: Final = frozenset(
     }
 )
 _ONCE_IMPORTED_OF_PLUGINS: Final = frozenset({"bwp", "kp", "keeper", "protonPass"})
-_FUNCTIONS: Final = frozenset(
+_NEVER_IMPORTED: Final = frozenset(
     {
         *("exec", "keychain", "varlock", "ref", "concat", "fallback", "op", "awsSecret", "awsParam", "azureSecret"),
         *("gcpSecret", "gsm", "bitwarden", "infisical", "dopplerBulk", "vaultSecret"),
-        *_ONCE_IMPORTED,
-        *_ONCE_IMPORTED_OF_PLUGINS,
     }
 )
 
@@ -78,10 +76,11 @@ def loads_other_code(text: str) -> bool:
 
 def is_call(written: str, *, is_read: bool) -> bool:
     """Whether varlock takes a line's value, as it is written with any quotes, for a call; see `mark_calls`."""
-    if is_read:
+    # varlock's binary needs neither a schema nor a package, so `exec(./token)` may be the only sign of it.
+    name = written.partition("(")[0]
+    if is_read or name in _NEVER_IMPORTED:
         return _CALL.fullmatch(written) is not None
-    # varlock's binary needs neither a schema nor a package, so `exec("pass show db")` may be the only sign of it.
-    return written.partition("(")[0] in _FUNCTIONS and _CALL_WITH_CODE.fullmatch(written) is not None
+    return name in _ONCE_IMPORTED | _ONCE_IMPORTED_OF_PLUGINS and _CALL_WITH_CODE.fullmatch(written) is not None
 
 
 def is_stored_call(value: str, schema: str) -> bool:

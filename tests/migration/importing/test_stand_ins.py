@@ -20,6 +20,8 @@ _PLUGIN_SCHEMA = f"# @plugin(./own.js)\n{_SCHEMA}"
         'bwp("Shop/database", field=password)',
         "protonPass(pass://Shop/database/password)",
         "exec(`pass show db`)",
+        "exec(./token)",
+        'keychain(service="shop")',
     ],
 )
 def test_a_function_of_varlock_with_code_as_its_argument_is_a_call_in_any_project(value):
@@ -42,7 +44,7 @@ def test_any_unquoted_call_stays_beside_a_varlock_schema(command, line):
 
 @pytest.mark.parametrize("files", [{}, {".env.schema": "DB_PASSWORD=\n"}], ids=["alone", "dotenv-extended"])
 def test_a_password_with_parentheses_moves_without_varlock(command, files):
-    values = ["hunter(2024)", "kp(8Hq2xLm9)", "a(b(1))", "ab(cd(1))", "op(8Hq2xLm9)", "secret(8Hq2xLm9)", "if(8Hq2)"]
+    values = ["hunter(2024)", "kp(8Hq2xLm9)", "a(b(1))", "ab(cd(1))", "secret(8Hq2xLm9)", "if(8Hq2)"]
     passwords = {f"DB{number}_PASSWORD": value for number, value in enumerate(values)}
     import_files(command, {".env": "".join(f"{name}={value}\n" for name, value in passwords.items()), **files})
     assert "(" not in read_lines(command, ".env")
@@ -68,6 +70,13 @@ def test_import_names_a_line_that_it_leaves_to_varlock_and_moves_it_once_it_is_q
     assert "varlock" not in import_files(command, {".env": 'DB_PASSWORD="kp(8Hq2xLm9)"\n'})
     assert "8Hq2xLm9" not in read(command, ".env")
     assert run_env(command) == {"DB_PASSWORD": "kp(8Hq2xLm9)"}
+
+
+def test_a_call_stays_in_an_app_whose_workspace_has_varlock(command):
+    command.git("init -q")
+    root = '{"devDependencies": {"varlock": "1.26.0"}}'
+    import_files(command, {"package.json": root, "api/.env": "DB_PASSWORD=kp(db)\n"}, "api/.env")
+    assert read(command, "api/.env") == "DB_PASSWORD=kp(db)\n"
 
 
 def test_a_call_stays_in_a_file_that_loads_a_plugin(command):

@@ -37,9 +37,10 @@ _EXPORTED: Final = (
 
 _KEYWORDS: Final = re.compile(r"(?i)docker|podman|pm2|foreman|honcho")
 _MAX_LINE_LENGTH: Final = 2000  # characters; longer lines are generated
-# The rest of its line, with quoted text of several lines and a here-document.
+# With quoted text of several lines and a here-document.
 _SSH_COMMAND: Final = re.compile(
-    r"""(?<![\w./-])ssh (?:[^\n<"']|"[^"]*+"|'[^']*+')*+(?:<<-? *['"]?(\w+)(?s:.*?)\n[ \t]*\1\b)?"""
+    r"""(?<![\w./-])ssh (?:(?!&&|\|\|)[^\n;<"']|"[^"]*+"|'[^']*+')*+"""
+    r"""(?:<<-? *['"]?(\w+)(?s:.*?)\n[ \t]*\1\b)?"""
 )
 _WORKING_FOLDER: Final = re.compile(r"\$\((?:shell )?(?:pwd|PWD|CURDIR)\)|`pwd`|\$\{?PWD\}?")
 _COMPOSE_FILE_OPTION: Final = re.compile(r"""\s(?:-f|--file)[ =]["']?([\w./-]+)""")
