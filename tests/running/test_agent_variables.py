@@ -5,8 +5,9 @@ from unittest.mock import patch
 
 import pytest
 
+from factorywager.model.broker_variables import pack_variables
 from factorywager.model.settings import BROKER_ENV
-from factorywager.running.agent_variables import pack_variables, restore_variables
+from factorywager.running.agent_variables import restore_variables
 
 
 @pytest.mark.parametrize(("is_brokered", "token"), [(False, "made-up"), (True, None)])

@@ -7,32 +7,15 @@ password, which includes the broker's.  There are two sources:
 - On Linux, the agent's own environment.  Only `fw`'s settings and the stores' variables are taken from there.
 """
 
-import json
 import os
 import sys
-import zlib
-from collections.abc import Collection, Mapping
-from typing import Final
+from collections.abc import Mapping
 
-from factorywager.errors import CorruptError
 from factorywager.model.settings import BROKER_ENV, WITHHELD_VARIABLE
 from factorywager.system.proc_stat import read_proc_stat
 lazy from factorywager.model.agent_variables import FORWARDED_VARIABLES, is_store_variable
+lazy from factorywager.model.broker_variables import unpack_variables
 lazy from factorywager.system.bus.address import find_user_runtime_dir
-
-_MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
-
-
-def pack_variables(public: Mapping[bytes, bytes], others: Collection[bytes]) -> bytes:
-    """The value of `BROKER_ENV`.  It is hexadecimal, so that no agent mistakes it for a token.
-
-    Args:
-        public: variables that hold no secret.
-        others: the names of the other variables that the command was given.
-    """
-    values = {os.fsdecode(name): os.fsdecode(value) for name, value in public.items() if len(value) <= _MAX_VALUE_BYTES}
-    names = sorted({*map(os.fsdecode, (*public, *others))} - values.keys())
-    return zlib.compress(json.dumps({"values": values, "names": names}).encode()).hex().encode()
 
 
 def restore_variables(agent: Mapping[str, str]) -> list[str]:
@@ -51,7 +34,7 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     if "HOME" in agent and "HOME" in os.environ and agent["HOME"] != os.environ["HOME"]:
         agent = {}
 
-    broker_values, given_names = _unpack_variables(os.environ.get(BROKER_ENV) or agent.get(BROKER_ENV))
+    broker_values, given_names, _ = unpack_variables(os.environ.get(BROKER_ENV) or agent.get(BROKER_ENV))
     forwarded = {name: agent[name] for name in (*FORWARDED_VARIABLES, *given_names) if name in agent}
     restorable = forwarded | broker_values
     for_store = [
@@ -107,13 +90,3 @@ def _shares_input(pid: int, stdin_stat: os.stat_result) -> bool:
         return os.path.samestat(os.stat(f"/proc/{pid}/fd/0"), stdin_stat)
     except OSError:
         return False
-
-
-def _unpack_variables(text: str | None) -> tuple[dict[str, str], list[str]]:
-    if not text:
-        return {}, []
-    try:
-        document = json.loads(zlib.decompress(bytes.fromhex(text)))
-        return dict(document["values"]), list(document["names"])
-    except ValueError, KeyError, TypeError, zlib.error:
-        raise CorruptError(f"invalid value for {BROKER_ENV}", hint="unset it; only `fw agent run` sets it") from None

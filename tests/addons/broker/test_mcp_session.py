@@ -13,6 +13,7 @@ from factorywager.addons.broker.commands.mcp_server import MAX_TIMEOUT, build_se
 from factorywager.addons.integrations.setup.codex import TOOL_TIMEOUT
 from factorywager.errors import CorruptError
 from factorywager.model.agent_variables import FORWARDED_VARIABLES, is_store_variable
+from factorywager.model.broker_variables import pack_variables
 from factorywager.running import agent_variables
 from factorywager.running.environment import build_environment, read_own_environment
 from factorywager.system.bus import address
@@ -73,7 +74,7 @@ def test_mcp_server_suggests_agent_install_if_the_codex_config_does_not_forward_
 
 
 def test_restore_variables_unpacks_packed_variables_and_returns_those_too_long_to_pack(own_environment: None) -> None:
-    packed = agent_variables.pack_variables({b"MARK": b"placeholder", b"LONG": b"x" * 5000}, [b"GIVEN"]).decode()
+    packed = pack_variables({b"MARK": b"placeholder", b"LONG": b"x" * 5000}, [b"GIVEN"]).decode()
     assert agent_variables.restore_variables({"FACTORYWAGER_BROKER_ENV": packed, "GIVEN": "made-up"}) == ["LONG"]
     assert (os.environ["MARK"], os.environ["GIVEN"]) == ("placeholder", "made-up")
     os.environ["FACTORYWAGER_BROKER_ENV"] = packed[:-8]

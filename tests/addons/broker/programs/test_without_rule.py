@@ -21,6 +21,7 @@ except urllib.error.HTTPError as error:
     print(error.code, os.environ["COPY"])
 """
 _LOAD = "import factorywager, os; factorywager.load(); print(os.environ['API_KEY'])"
+_FW = (sys.executable, "-m", "factorywager")
 
 
 def test_only_the_secrets_that_the_app_needs_get_a_placeholder(command: CommandLine) -> None:
@@ -54,5 +55,35 @@ def test_the_broker_sends_the_placeholder_as_it_is(shop: BrokerProject) -> None:
 def test_a_nested_run_and_load_keep_the_placeholder(command: CommandLine, others: dict[str, str]) -> None:
     files = {".env": f"API_KEY={SECRET}\n", **others}
     import_files(command, NEXT | files, *files)
-    nested = (sys.executable, "-m", "factorywager", "run", "--")
+    nested = (*_FW, "run", "--")
     assert command.fw("agent run --", *nested, sys.executable, "-c", _LOAD).text.startswith("fw_withheld_api_key_")
+
+
+def declare(command: CommandLine, declaration: str) -> None:
+    write(command, {"factorywager.toml": f'[project]\nservice = "com.example.shop"\n[secrets.API_KEY]\n{declaration}'})
+    command.fw("allow")
+
+
+@pytest.mark.parametrize(
+    "declaration", ["", 'type = "int"', 'requests = ["GET api.example.test/user"]', 'as = { file = "api.key" }']
+)
+def test_check_reports_a_secret_that_has_only_a_dummy_value(command: CommandLine, declaration: str) -> None:
+    declare(command, declaration)
+    assert "API_KEY is missing" in command.fw("agent run --", *_FW, "check", status=3).output
+
+
+def test_setup_generates_a_secret_that_has_only_a_dummy_value(command: CommandLine) -> None:
+    declare(command, 'generate = { kind = "password" }')
+    command.fw("agent run --", *_FW, "setup", "API_KEY")
+    assert "fw_withheld" not in command.fw("get API_KEY").text
+
+
+@pytest.mark.posix("env")
+def test_check_accepts_a_variable_that_the_agent_has_set_itself(command: CommandLine) -> None:
+    declare(command, "")
+    command.fw("agent run -- env API_KEY=made-up", *_FW, "check")
+
+
+def test_a_nested_run_passes_the_dummy_value_on(command: CommandLine) -> None:
+    declare(command, "")
+    assert "API_KEY=fw_withheld_api_key_" in command.fw("agent run --", *_FW, "run", "--", *ENV).text
