@@ -84,6 +84,63 @@ def test_every_reader_gets_the_newer_value_after_a_rollback(alice, server):
     assert server.git("status --porcelain").text == ""
 
 
+def test_scan_finds_mains_value_and_the_checkouts_after_a_rollback(alice):
+    bob = add_server(alice, name="bob")
+    tag(alice)
+    rotate(alice)
+    bob.clone()
+    roll_back(bob)
+    (bob.directory / "new.log").write_text(NEW)
+    (bob.directory / "old.log").write_text(LIVE)
+    for options in (PRODUCTION, ""):
+        found_in = bob.fw(f"scan new.log old.log {options}", status=20).text
+        assert "new.log:1" in found_in
+        assert "old.log:1" in found_in
+
+
+def test_list_shows_mains_value_after_a_rollback(alice, server):
+    rotate(alice)
+    roll_back(server)
+    assert [row["value"] for row in server.fw(f"list --show --json {PRODUCTION}").json()] == [NEW]
+
+
+def test_list_at_a_monorepos_root_shows_mains_value_of_an_app(tmp_path):
+    alice = Colleague(tmp_path, "alice")
+    root = alice.directory
+    (root / "factorywager.toml").write_text('[project]\nservice = "shop"\nmembers = ["web"]\n[profiles.production]\n')
+    (root / "web").mkdir()
+    (root / "web/factorywager.toml").write_text("[secrets.API_KEY]\n")
+    alice.git("init -q -b main")
+    alice.fw("team init alice")
+    alice.directory = root / "web"
+    for value in (LIVE, NEW):
+        alice.fw(f"set API_KEY --store team {PRODUCTION} --yes", stdin=value)
+        alice.git("add --all")
+        alice.git("commit -qm change")
+    alice.directory = root
+    alice.git("checkout -q HEAD~")
+    assert [row["value"] for row in alice.fw(f"list --show --json {PRODUCTION}").json()] == [NEW]
+
+
+def test_scan_and_a_full_export_have_mains_value_that_a_deployment_inherits(alice):
+    manifest = alice.directory / "factorywager.toml"
+    manifest.write_text(f'{manifest.read_text()}\n[profiles.staging]\ninherits = ["default"]\n')
+    bob = add_server(alice, name="bob")
+    tag(alice)
+    alice.push_value(OTHER, "default")
+    alice.share()
+    bob.clone()
+    roll_back(bob)
+    assert start(bob, "--profile default,staging")[0] == OTHER
+    (bob.directory / "new.log").write_text(OTHER)
+    bob.fw("scan new.log", status=20)
+
+    bob.fw("set API_KEY", stdin=NEW)
+    items = bob.fw("export --all --format bitwarden --profile default,staging").json()["items"]
+    assert len({(item["folderId"], item["name"]) for item in items}) == len(items)
+    assert all(value in str(items) for value in (DEVELOPMENT, OTHER, NEW))
+
+
 def test_git_is_asked_again_only_after_a_branch_has_changed(alice, server):
     calls = server.home / "calls"
     spy = server.home / "bin" / "git"
@@ -163,6 +220,7 @@ def test_a_stored_copy_does_not_bring_the_old_value_back(alice, has_copied):
         bob.fw(f"team pull API_KEY {PRODUCTION}")
     roll_back(bob)
     assert start(bob) == (NEW, "")
+    assert [row["value"] for row in bob.fw(f"list --show --json {PRODUCTION}").json()] == [NEW]
     assert bob.fw(f"export --secrets --format json {PRODUCTION}").json() == {"API_KEY": NEW}
 
     bob.fw(f"set API_KEY {PRODUCTION} --yes", stdin=OTHER)

@@ -78,7 +78,7 @@ def find_remote_only_entries(
     for project in filter(None, map(checkout.projects.get, checkout.own_folders)):
         with closing(open_resolver(operations, project)) as resolver:
             names = project.manifest.declarations.keys() - lines
-            for place in (yield from take_inventory(resolver, names, everywhere=False, follows_main=False)).places:
+            for place in (yield from take_inventory(resolver, names, everywhere=False, follows_main="never")).places:
                 if place.is_used and place.ref and place.operations and place.operations.name != store:
                     refs_by_store.setdefault(place.operations.name, []).append(place.ref)
     return refs_by_store

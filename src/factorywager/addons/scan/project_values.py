@@ -96,11 +96,13 @@ def add_projects(
         )
         opened.callback(resolver.close)
 
-        inventory = opened.enter_context(closing((yield from take_inventory(resolver))))
+        inventory = opened.enter_context(closing((yield from take_inventory(resolver, follows_main="always"))))
         seen.update((member.project.directory, team) for member in inventory.resolvers)
         pending.append(project.root)
         for place in inventory.places:
             yield from _add_place(others, inventory, place, team)
+            if place.replaced is not None:  # the old value may still be valid
+                yield from _add_place(others, inventory, place.replaced, team)
 
 
 def _load_project(directory: str, profiles: Sequence[str]) -> Project:
@@ -133,7 +135,7 @@ def _add_place(others: OtherValues, inventory: Inventory, place: ValueLocation, 
         # All entries of the selected store are searched for anyway.
         if operations.store is place.resolver.operations.store:
             return
-        # A store's name does not identify a source that has its own address.
+        # A store's name does not identify a source that has its own address, or a branch's team file.
         has_address = not manifest.sources[place.source.name].keys().isdisjoint(("address", "path", "auth"))
         if operations.name == STORE:
             name = team
@@ -141,7 +143,7 @@ def _add_place(others: OtherValues, inventory: Inventory, place: ValueLocation, 
             name = "remote"
         else:
             name = operations.name
-        key = operations.store if has_address else name
+        key = operations.store if has_address or place.branch else name
         others.stores.setdefault(key, OtherStore(name, operations, {})).add_entry(ref, place.info)
         return
 

@@ -415,7 +415,9 @@ def choose_session(session: Session, name: str) -> Session:
     if declaration is None or session.options.store is not None or get_team_copy_updater(session) is None:
         return session
     resolver = current.resolver(session)
-    places = session.run(take_inventory(resolver, [declaration.variable], everywhere=False, follows_main=False)).places
+    places = session.run(
+        take_inventory(resolver, [declaration.variable], everywhere=False, follows_main="never")
+    ).places
     manifest = resolver.manifest
 
     # With `--profile production`, the values that production only inherits count only if it has none of its own.

@@ -64,7 +64,7 @@ def read_copied_values(operations: Operations, app: Project) -> Flow[CopiedValue
     for profile in dict.fromkeys([DEFAULT_PROFILE, *app.profiles]):
         project = load_project(app.directory, [profile], os.environ, __version__)
         with closing(open_resolver(operations, project)) as resolver:
-            inventory = yield from take_inventory(resolver, everywhere=False, callers_first=False, follows_main=False)
+            inventory = yield from take_inventory(resolver, everywhere=False, callers_first=False, follows_main="never")
             places = inventory.places
             own_lines = [place.variable for place in places if _is_own_line(place)]
             values += yield from _read_profile(operations, project.manifest.services[0], places, own_lines)

@@ -199,7 +199,7 @@ def _read_place(
     except FactoryWagerError as error:
         return _ExportCandidate(ref, None, None, f"cannot read {place.description}: {error.message}")
 
-    if ref in taken:
+    while ref in taken:  # a team's entry can have one value in the checkout, and another on the main branch
         ref = Ref(ref.service, f"{ref.name}.{place.kind if place.source is None else place.source.name}")
     taken.add(ref)
     return _ExportCandidate(

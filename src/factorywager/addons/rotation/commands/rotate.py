@@ -417,7 +417,7 @@ def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask |
             unusable.wipe()
         raise session.operations.missing(ref)
     # The profile may have its own value on the main branch. The hint for a missing entry then advises the merge.
-    if planned[0].is_inherited and (place := find_used_place(session, name)) and place.branch:
+    if planned[0].is_inherited and (place := find_used_place(session, name)) and place.adding_branch:
         raise session.operations.missing(ref)
     task = planned[0].require_task(resolver)
     return task and task._replace(ref=ref)

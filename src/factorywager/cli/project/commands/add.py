@@ -136,7 +136,9 @@ def run(session: Session, options: Options) -> Result[Declared]:
 
 def _has_stored_value(session: Session, variable: str) -> bool:
     """Whether the variable has an entry. The command that stored it may have left a bare declaration to complete."""
-    inventory = session.run(take_inventory(current.resolver(session), [variable], everywhere=False, follows_main=False))
+    inventory = session.run(
+        take_inventory(current.resolver(session), [variable], everywhere=False, follows_main="never")
+    )
     return any(place.ref is not None for place in inventory.places)
 
 

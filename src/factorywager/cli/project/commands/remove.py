@@ -34,7 +34,7 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
     removal = plan_removal(session, options.name, hint="edit the manifest by hand")
 
     resolver = current.resolver(session)
-    with closing(session.run(take_inventory(resolver, [options.name], follows_main=False))) as inventory:
+    with closing(session.run(take_inventory(resolver, [options.name], follows_main="never"))) as inventory:
         places = [place for place in inventory.places if place.resolver.project.directory == project.directory]
         remaining = [(place.operations.name, place.ref) for place in places if place.operations and place.ref]
         advice = list(dict.fromkeys(_describe_values(session, places)))

@@ -119,7 +119,7 @@ def _find_places(session: Session, variable: str, new_variable: str) -> tuple[li
     """Return the manifests of all profiles and apps that share the variable, and both variables' places in them."""
     resolver = current.resolver(session)
     home = resolver.manifest.document["homes"][variable]  # an app may declare its own variable of this name
-    search = take_inventory(resolver, [variable, new_variable], callers_first=False, follows_main=False)
+    search = take_inventory(resolver, [variable, new_variable], callers_first=False, follows_main="never")
     with closing(session.run(search)) as inventory:
         manifests = [manifest for manifest in inventory.distinct if manifest.document["homes"].get(variable) == home]
     places = [place for place in inventory.places if place.kind != "env" and place.resolver.manifest in manifests]

@@ -191,7 +191,7 @@ def _check_not_shared(session: Session, resolver: Resolver, names: Sequence[str]
 
 def _find_entries(session: Session, resolver: Resolver, names: Sequence[str]) -> dict[Ref, str]:
     """The variable of each entry to delete, in all profiles."""
-    with closing(session.run(take_inventory(resolver, names, callers_first=False, follows_main=False))) as inventory:
+    with closing(session.run(take_inventory(resolver, names, callers_first=False, follows_main="never"))) as inventory:
         places = [place for place in inventory.places if place.kind not in ("dotenv", "env")]
     entries = {}
     for place in places:
