@@ -6,7 +6,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from jeepney import DBusAddress, HeaderFields, Message, new_method_call
+from jeepney import DBusAddress, HeaderFields, Message, MessageFlag, new_method_call
 
 from harness.process import WAIT_TIMEOUT, eventually
 from harness.servers.bus import Bus
@@ -64,6 +64,17 @@ class Monitor:
             if _get_member(message) in methods:
                 callers.add(message.header.fields[HeaderFields.sender])
         return callers
+
+    def list_keyring_calls(self) -> list[Message]:
+        """Return the calls to the keyring of the next client that opens a session, up to that one."""
+        calls = []
+        for message in self._receive():
+            if message.header.fields.get(HeaderFields.destination) == "org.freedesktop.secrets":
+                calls.append(message)
+            if _get_member(message) == "OpenSession":
+                break
+        client = calls[-1].header.fields[HeaderFields.sender]
+        return [call for call in calls if call.header.fields[HeaderFields.sender] == client]
 
     def wait_for_read(self) -> str:
         """Return the next client that reads a value."""
@@ -133,6 +144,14 @@ def test_waiting_worker_reads_nothing_until_a_command_uses_its_session(
     done = user.served.fw(*SHOW)
     assert monitor.wait_for_read() == waiting
     assert done == user.plain.fw(*SHOW)
+
+
+@pytest.mark.usefixtures("waiting")
+def test_waiting_worker_does_not_let_the_bus_start_a_keyring(user: Ready, monitor: Monitor) -> None:
+    user.served.fw(*SHOW)
+    calls = monitor.list_keyring_calls()
+    assert [_get_member(call) for call in calls] == ["ReadAlias", "OpenSession"]
+    assert all(call.header.flags & MessageFlag.no_auto_start for call in calls)
 
 
 def test_changed_value_is_read_in_a_new_session(

@@ -6,7 +6,7 @@ The pool has one connection for all threads and one for each asyncio loop. The s
 import os
 from _weakref import ref
 from _weakrefset import WeakSet  # see `flow.forks`
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import batched
 from typing import TYPE_CHECKING, ClassVar
 
@@ -183,13 +183,19 @@ class KeyringConnections:
         connection = self._blocking if event_loop is None else self._by_loop.get(event_loop)
         return connection if connection is not None and connection.usable else None
 
-    def connect(self, event_loop: AbstractEventLoop | None, deadline: Deadline) -> Flow[KeyringConnection]:
-        """Connect, unless another flow has done so in the meantime."""
+    def connect(
+        self, event_loop: AbstractEventLoop | None, deadline: Deadline, *, may_start: bool = True
+    ) -> Flow[KeyringConnection]:
+        """Connect, unless another flow has done so in the meantime.
+
+        Args:
+            may_start: whether the bus may start a keyring that is not running.
+        """
         yield self._lock.acquire(deadline)
         try:
             connection = self.find(event_loop)
             if connection is None:
-                connection = yield from _connect_with_retries(deadline)
+                connection = yield from _connect_with_retries(deadline, may_start=may_start)
                 self._keep(event_loop, connection)
         finally:
             self._lock.release()
@@ -224,12 +230,12 @@ class KeyringConnections:
 _SHARED: dict[tuple[str | None, ...], ref[KeyringConnections]] = {}
 
 
-def _connect_with_retries(deadline: Deadline) -> Flow[KeyringConnection]:
+def _connect_with_retries(deadline: Deadline, *, may_start: bool) -> Flow[KeyringConnection]:
     """Connect, and again if the daemon was just being replaced."""
     reason = ""
     for _ in range(MAX_CONNECT_ATTEMPTS):
         try:
-            return (yield from _connect(deadline))
+            return (yield from _connect(deadline, may_start=may_start))
         except (StaleSessionError, VanishedError) as error:
             reason = str(error)
     unavailable = UnavailableError.for_now(
@@ -239,7 +245,7 @@ def _connect_with_retries(deadline: Deadline) -> Flow[KeyringConnection]:
     raise unavailable
 
 
-def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
+def _connect(deadline: Deadline, *, may_start: bool) -> Flow[KeyringConnection]:
     """From ABSENT to USABLE: a greeting with the bus handshake, then one round trip for everything else."""
     lifecycle = ConnectionLifecycle()
     try:
@@ -249,12 +255,15 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
         raise
     lifecycle.transition("connected")
 
+    def prepare(call: MethodCall) -> MethodCall:
+        return call if may_start else call.without_auto_start()
+
     matches = [dbus.add_match(rule) for rule in (api.OWNER_CHANGED, api.ITEM_SIGNALS)]
     handshake = Handshake()
     try:
         # While the daemon is busy this process computes its half of the key, and then imports the ciphers: 3 to 4 ms.
         owner_query = bus.router.trust_name_owner(api.BUS_NAME)
-        first = [dbus.hello(), *matches, owner_query, api.greeting()]
+        first = [dbus.hello(), *matches, owner_query, prepare(api.greeting())]
         replies: list[IncomingMessage] = []
         try:
             for calls in batch_first_calls(first):
@@ -268,7 +277,7 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
                 check_reply(reply)
         lifecycle.transition("greeted")
 
-        session, key, owner, daemon = yield from _open_session(lifecycle, bus, handshake, deadline)
+        session, key, owner, daemon = yield from _open_session(lifecycle, bus, handshake, prepare, deadline)
         connection = KeyringConnection(lifecycle, bus, session, key, owner, daemon)
         lifecycle.transition("session opened")
         return connection
@@ -281,14 +290,21 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
 
 
 def _open_session(
-    lifecycle: ConnectionLifecycle, bus: Bus, handshake: Handshake, deadline: Deadline
+    lifecycle: ConnectionLifecycle,
+    bus: Bus,
+    handshake: Handshake,
+    prepare: Callable[[MethodCall], MethodCall],
+    deadline: Deadline,
 ) -> Flow[tuple[str, SessionKey, str | None, KeyringDaemon]]:
     """Session, key, the daemon's bus name, and which daemon it is.
+
+    Args:
+        prepare: gets each call to the daemon before it is sent.
 
     Raises:
         ValueError: the daemon's public key is not one, or four handshakes ended with a doubtful key.
     """
-    second = [api.open_session(handshake.public_key), api.owner_process()]
+    second = [prepare(api.open_session(handshake.public_key)), api.owner_process()]
     opened, process = yield BusCall(bus, second, deadline, while_waiting=load_ciphers)
 
     handshakes = 1
@@ -305,11 +321,11 @@ def _open_session(
         lifecycle.transition("doubtful key")
         handshakes += 1
         handshake = Handshake()
-        (opened,) = yield BusCall(bus, [api.open_session(handshake.public_key)], deadline)
+        (opened,) = yield BusCall(bus, [prepare(api.open_session(handshake.public_key))], deadline)
 
     daemon = KeyringDaemon.from_pid(0 if dbus.error_name(process) is not None else dbus.body(process, "u")[0])
     if not daemon.product:
-        (described,) = yield BusCall(bus, [api.introspect()], deadline)
+        (described,) = yield BusCall(bus, [prepare(api.introspect())], deadline)
         if dbus.error_name(described) is None:
             daemon = daemon.identify_by_interface(dbus.body(described, "s")[0])
     return session, key, dbus.sender(opened), daemon

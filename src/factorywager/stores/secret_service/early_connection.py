@@ -33,7 +33,8 @@ class EarlyConnection:
         os.environ.update(variables)  # until the caller's replace them
         self._pool = KeyringConnections.shared(self)
         with suppress(StoreError):  # the command connects by itself, and reports what is wrong
-            blocking.run(self._pool.obtain(Deadline(_TIMEOUT)))
+            # A keyring that the bus starts is locked, and keeps the user from starting an unlocked one.
+            blocking.run(self._pool.connect(None, Deadline(_TIMEOUT), may_start=False))
         daemon = KeyringConnection.last_daemon
         if daemon is not None and not daemon.signals_before_reply:  # another keyring has taken GNOME's place
             self._pool.close()

@@ -277,6 +277,7 @@ SENDER: Final = 7
 SIGNATURE: Final = 8
 
 _BEGIN: Final = bytes([ord("l"), METHOD_CALL, 0, 1])  # little-endian, no flags, version 1 of the protocol
+_NO_AUTO_START: Final = 2  # a flag, in byte 2
 
 
 class MethodCall:
@@ -311,6 +312,12 @@ class MethodCall:
         """The same call with another body of the same types."""
         other = MethodCall.__new__(MethodCall)
         other._join(self._fields, body)
+        return other
+
+    def without_auto_start(self) -> MethodCall:
+        """The same call, which fails if its destination is not running. Otherwise the bus would start it."""
+        other = self.with_body(self.body)
+        other._head = self._head[:2] + bytes([_NO_AUTO_START]) + self._head[3:]
         return other
 
     def _join(self, fields: bytes, body: bytes) -> None:
