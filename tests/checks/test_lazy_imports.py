@@ -116,6 +116,13 @@ def _run_python(code: str) -> str:
 
 
 @pytest.mark.external
+@pytest.mark.parametrize("name", DOCUMENTED)
+def test_documented_modules_load_if_an_app_turns_lazy_imports_off(name: str) -> None:
+    """Each needs its own process, because a circle may fail from only one of its sides."""
+    _run_python(f"import sys; sys.set_lazy_imports_filter(lambda *_: False); import {name}")
+
+
+@pytest.mark.external
 def test_mock_sees_that_an_unused_public_function_is_a_coroutine_function() -> None:
     code = """
 import asyncio, factorywager, unittest.mock

@@ -9,10 +9,9 @@ from operator import is_
 from types import MemberDescriptorType
 from typing import TYPE_CHECKING, Any, Final
 
-lazy from .errors import ExceptionCopier
-
 if TYPE_CHECKING:
     from . import Redactor
+    from .errors import ExceptionCopier
 
 _MAX_OBJECTS: Final = 100_000  # objects that are searched one by one; a structure beyond them is searched as one text
 _MAX_DEPTH: Final = 50  # structures within each other, likewise
@@ -129,6 +128,8 @@ class ObjectWalk:
     def error(self, error: BaseException, traceback: Any) -> BaseException:
         """The replacement of an exception with this traceback."""
         if self._errors is None:
+            from .errors import ExceptionCopier  # noqa: PLC0415 - a circle
+
             self._errors = ExceptionCopier(self._redactor, self)
         return self._errors.copy_safely(error, traceback)
 

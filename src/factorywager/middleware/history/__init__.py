@@ -18,10 +18,10 @@ from factorywager.model.operation import Operation, Verb
 from factorywager.stores.provider import is_system_keyring
 from factorywager.stores.store import Store
 
-lazy from .store import HistoryStore
-
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from .store import HistoryStore
 
 
 RECORD_KIND: Final = "history"
@@ -81,6 +81,8 @@ class HistoryMiddleware:
     def _wrap_store(self, store: Store) -> HistoryStore:
         wrapped = self._wrapped_stores.get(store)
         if wrapped is None:
+            from .store import HistoryStore  # noqa: PLC0415 - a circle
+
             wrapped = self._wrapped_stores.setdefault(store, HistoryStore(store, keeps_versions=self.keeps_versions))
         wrapped.on_unsaved = self.on_unsaved
         return wrapped

@@ -12,8 +12,6 @@ from factorywager.records.journal import Codec, Journal
 from factorywager.records.reader import JournalKind, LegacyJournalKind
 from factorywager.system.files.exchange import Permissions
 
-lazy from .legacy_records import LegacyMigrationRecords
-
 if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.records.reader import JournalReader, LegacyRecords
@@ -114,6 +112,8 @@ def _decode(document: dict[str, Any]) -> FileRecord:
 
 
 def _open_legacy_records(vault: VaultStore) -> LegacyRecords:
+    from .legacy_records import LegacyMigrationRecords  # noqa: PLC0415 - a circle
+
     return LegacyMigrationRecords(vault)
 
 

@@ -26,7 +26,6 @@ from factorywager.model import Ref, Secret
 from factorywager.model.home import user_home
 from factorywager.model.ref import AWS_SESSIONS_SERVICE
 from factorywager.stores.provider import KeyPrompt
-from factorywager.stores.registry import open_user_store
 from factorywager.stores.store import PLAIN, Store, Terms
 
 from .endpoints import AwsConfig
@@ -196,6 +195,8 @@ class RoleSessions:
         self._use_store(lambda store: store.delete(Ref(AWS_SESSIONS_SERVICE, name), self._terms))
 
     def _use_store[T](self, action: Callable[[Store], Flow[T]]) -> T:
+        from factorywager.stores.registry import open_user_store  # noqa: PLC0415 - a circle
+
         with closing(open_user_store()) as choice:
             return blocking.run(action(blocking.run(choice.choose(self._terms))))
 
