@@ -99,6 +99,7 @@ def test_outsiders_removal_of_a_profile_key_survives_a_merge_with_a_members_remo
     team.alice.remove("bob")
     team.alice.check_out(team.alice.commit(), team.carol.commit())
     assert team.alice.team().profiles[0].leavers == ["server"]
+    assert team.alice.team().profiles[0].dropped == {}
 
 
 def test_profile_key_keeps_working_after_a_members_removal(team) -> None:
@@ -194,6 +195,35 @@ def test_profile_key_that_was_merged_with_a_members_removal_can_be_added_again(t
     team.alice.set(LIVE, "made-up-new")
     share(team, team.alice)
     assert team.server.get(LIVE) == "made-up-new"
+
+
+def test_additions_that_a_merge_has_dropped_get_the_advice_to_repeat_them(team, clone) -> None:
+    alice, dave, worker = team.alice, clone("dave"), clone("worker")
+    alice.add("dave", dave.key)
+    alice.add("dave", dave.key, "production")
+    alice.add("worker", worker.key, "production")
+    added = alice.commit()
+    alice.check_out(team.before)
+    alice.remove("carol")
+    alice.check_out(alice.commit(), added)
+
+    for name, key, profile in (("dave", dave.key, None), ("server", team.server.key, "production")):
+        with pytest.raises(ConflictError, match=f"{name} was dropped") as caught:
+            alice.set(LIVE, "made-up-new")
+        assert f"`fw team add {name} KEY{' --profile production' if profile else ''}`" in caught.value.hint
+        alice.add(name, key, profile)
+    assert alice.team().profiles[0].dropped == {"worker": ["worker", "KEY", "--profile", "production"]}
+    alice.remove("worker", "production")
+    alice.set(LIVE, "made-up-new")
+
+
+@pytest.mark.parametrize("name", ["bob", "server"])
+def test_merged_removal_gets_no_advice_to_add_again(team, clone, name) -> None:
+    team.carol.remove(name)
+    team.alice.add("dave", clone("dave").key)
+    team.alice.check_out(team.alice.commit(), team.carol.commit())
+    profile = team.alice.team().profiles[0]
+    assert (profile.leavers, profile.dropped) == ([name], {})
 
 
 @pytest.mark.parametrize("name", ["server", "carol"])

@@ -43,6 +43,23 @@ def was_in_team(main: TeamFileContents, publics: Sequence[str]) -> bool:
     return any(key in line.public_keys for line in people for key in publics)
 
 
+def find_dropped_addition(main: TeamFileContents, name: str, publics: Sequence[str], profile: str) -> list[str] | None:
+    """Return the arguments of `team add` for a leaver whom nobody has removed; ``None`` for any other.
+
+    A merge with a member's removal leaves an addition under the old key, where it does not count. The removed member
+    could have written that line, so the arguments leave it to the user to get the key.
+    """
+    as_member = main.lines.get((name,), ())
+    as_profile_key = main.lines.get(name_note(_NOTE, name), ())
+    if any(line.gone for line in as_member) or any(not line.public for line in as_profile_key):
+        return None
+    if any({*line.public_keys} == {*publics} for line in as_member):
+        return [name, "KEY"]
+    if any({*line.public_keys} == {*publics} for line in as_profile_key):
+        return [name, "KEY", "--profile", profile]
+    return None
+
+
 def check_name_and_keys(main: UnlockedTeamFile, name: str, publics: Sequence[str]) -> None:
     """Raise `ConflictError` unless a name means the same keys in every file, so that removing it removes them all."""
     for other, line in list_everyone(main).items():

@@ -33,6 +33,7 @@ class RestrictedProfile(NamedTuple):
         leavers: the members who have left the team, and whom another member of the profile must remove.
         problem: why its file cannot be opened, unless the reason is that the user is an outsider.
         entries: its secrets; `read_status` lists them for a member.
+        dropped: the leavers whom only a merge has dropped, each with the arguments of `team add` that bring them back.
     """
 
     name: str
@@ -42,6 +43,7 @@ class RestrictedProfile(NamedTuple):
     leavers: Sequence[str] = ()
     problem: StoreError | None = None
     entries: Sequence[Ref] = ()
+    dropped: Mapping[str, Sequence[str]] = {}
 
 
 class TeamStatus(NamedTuple):
@@ -166,7 +168,9 @@ def describe_profile(access: ProfileAccess, terms: Terms) -> Flow[RestrictedProf
             yield from access.read(terms)
             profile = profile._replace(is_member=True)
         members = yield from access.list_members(terms)
-        return profile._replace(members=list(members), leavers=(yield from access.list_leavers(terms)))
+        leavers = yield from access.list_leavers(terms)
+        dropped = yield from access.list_dropped_additions(terms)
+        return profile._replace(members=list(members), leavers=leavers, dropped=dropped)
     except StoreError as error:
         return profile._replace(is_member=False, problem=error)
 

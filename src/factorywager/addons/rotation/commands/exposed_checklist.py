@@ -219,7 +219,10 @@ class ExposedChecklist:
             members = ", ".join(profile.members)
             for name in profile.leavers:
                 remove = hints.format_store_command("team remove", name)
-                yield profile.name, f"{name} can still read the profile {profile.name}; its members must run `{remove}`"
+                advice = f"its members must run `{remove}`"
+                if name in profile.dropped:
+                    advice += f", or `{hints.format_store_command('team add', *profile.dropped[name])}` to keep that"
+                yield profile.name, f"{name} can still read the profile {profile.name}; {advice}"
             if not profile.is_member:
                 command = hints.format_store_command("rotate", "--exposed")
                 problem = f"you are not a member of the profile {profile.name}, so it was not checked"
