@@ -13,6 +13,7 @@ from factorywager.model.paths import format_path, get_current_directory
 from factorywager.model.plurals import join_first
 from factorywager.model.shell import quote_argument
 from factorywager.project.survey.files import NEARBY, Survey
+from factorywager.project.value_files import ValueFile
 
 from .selection import ChosenValue, list_sources
 
@@ -29,17 +30,23 @@ def reject_misread_values(chosen: Sequence[ChosenValue], command: str) -> None:
         ConflictError: one is from such a file, and sops means another value.
     """
     for source in list_sources(chosen):
-        if source.path is not None or source.format is None or source.format.name != "dotenv" or source.is_encrypted:
-            continue
-        try:
-            plain = sops.read_dotenv(source.raw, "")
-        except CorruptError:
-            continue
-
+        plain = _read_as_sops_output(source)
         variables = [value.found for value in chosen if value.source is source]
         misread = [variable.key for variable in variables if plain.get(variable.key, variable.value) != variable.value]
         if misread and (path := _find_encrypted_file(plain)):
             raise _build_error(misread, format_path(path), command)
+
+
+def _read_as_sops_output(source: ValueFile) -> Mapping[str, str]:
+    """Return the values that sops would mean; none unless the source is a piped dotenv file in plaintext."""
+    if source.path is not None or source.is_encrypted:
+        return {}
+    if source.format is None or source.format.name != "dotenv":
+        return {}
+    try:
+        return sops.read_dotenv(source.raw, "")
+    except CorruptError:
+        return {}
 
 
 def _find_encrypted_file(plain: Mapping[str, str]) -> str | None:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.model.digests import blake2b
 from factorywager.model.paths import get_current_directory
 from factorywager.project.dotenv.preload import NODE_OPTIONS, PRELOAD
-from factorywager.project.dotenv.syntax.loaders import NODE
+from factorywager.project.dotenv.syntax.loaders import LOADERS, NODE
 from factorywager.project.dotenv.values import collect_dependencies
 from factorywager.project.survey.files import NODE_PROGRAMS, PACKAGE_MANAGERS
 from factorywager.project.survey.scripts.command_steps import list_steps, strip_launchers
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 _RIVAL_SUFFIXES: Final = (".local", ".development", ".development.local")  # a line that is added there wins
 # make's `NODE_OPTIONS ?=` would keep the preload in place of its own value, and a container lacks the file.
 _OTHER_STARTERS: Final = ("docker", "docker-compose", "podman", "podman-compose", "make", "just", "task", "sh", "bash")
-_WRAPPER: Final = r"(?:^|[\s/\"'])(?:dotenv|dotenv-cli|dotenvx|env-cmd|dx run)\s"
 
 
 def starts_only_node(argv: Sequence[str], environment: Mapping[str, str]) -> bool:
@@ -47,7 +46,9 @@ def starts_only_node(argv: Sequence[str], environment: Mapping[str, str]) -> boo
     if has_obstacle or not {*_OTHER_STARTERS, NODE_OPTIONS}.isdisjoint(words):
         return False
     # A wrapper reads the file once, so its values stay in plaintext too.
-    return not re.search(_WRAPPER, text)
+    wrappers = [loader for loader in LOADERS.values() if loader.is_wrapper and loader.runtime == NODE]
+    programs = [sign for loader in wrappers if not loader.reads_before_preload for sign in loader.signs]
+    return not any(re.search(rf"(?<![\w.-]){program}(?:-cli)? ", text) for program in programs)
 
 
 def describe_followed(layouts: Mapping[str, DotenvLayout], values: Mapping[str, str]) -> str | None:
