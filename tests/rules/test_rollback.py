@@ -141,6 +141,16 @@ def test_scan_and_a_full_export_have_mains_value_that_a_deployment_inherits(alic
     assert all(value in str(items) for value in (DEVELOPMENT, OTHER, NEW))
 
 
+def test_a_full_export_without_a_profile_has_mains_value(alice):
+    tag(alice)
+    bob = add_server(alice, name="bob")
+    alice.share()
+    bob.clone()
+    rotate(alice)
+    bob.git("fetch -q")
+    assert NEW in bob.fw("export --all --format bitwarden").text
+
+
 def test_git_is_asked_again_only_after_a_branch_has_changed(alice, server):
     calls = server.home / "calls"
     spy = server.home / "bin" / "git"

@@ -18,6 +18,7 @@ from factorywager.errors import (
 )
 from factorywager.model import Ref, Secret
 from factorywager.model.plurals import format_count
+from factorywager.project.inventory import take_inventory
 from factorywager.running.exports.managers import (
     MANAGER_FORMATS,
     MANAGERS,
@@ -144,7 +145,7 @@ def _read_entries(session: Session) -> Iterator[_ExportCandidate]:
     stored = [Ref(info.service, info.name) for info in infos]
 
     try:
-        inventory = current.find_inventory(session)
+        inventory = session.get_cached(_take_inventory)
     except (ArgumentValueError, AccessDeniedError) as error:
         session.output.warning(f"exporting only the store, not this project's other sources: {error}")
         inventory = None
@@ -172,6 +173,13 @@ def _read_entries(session: Session) -> Iterator[_ExportCandidate]:
             candidate = _read_place(session, inventory, place, taken)
             if candidate is not None:
                 yield candidate
+
+
+def _take_inventory(session: Session) -> Inventory | None:
+    """Every deployment's values are exported, and each is the one that it would start with."""
+    if current.manifest(session) is None:
+        return None
+    return session.run(take_inventory(current.resolver(session), follows_main="always"))
 
 
 def _is_elsewhere(place: ValueLocation, store: str) -> bool:
