@@ -59,7 +59,10 @@ EXCEPTIONS = {
         "migration/importing/planning.py",
         "migration/importing/reading.py",
     ),
-    "the variable comes from a dotenv file or another source, not from an entry": ("project/resolver.py",),
+    "the variable comes from a dotenv file or another source, not from an entry": (
+        "project/resolver.py",
+        "project/stand_ins.py",
+    ),
 }
 
 

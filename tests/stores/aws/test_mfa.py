@@ -216,6 +216,7 @@ def test_get_succeeds_with_a_warning_if_the_mfa_session_cannot_be_cached(
     def fail() -> None:
         raise LockedError("the keyring is locked")
 
+    monkeypatch.setattr("factorywager.operations.open_user_store", fail)
     monkeypatch.setattr("factorywager.stores.registry.open_user_store", fail)
     with pytest.warns(FallbackWarning, match="cannot cache the AWS session"):
         assert read() == "example"
