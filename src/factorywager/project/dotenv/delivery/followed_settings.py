@@ -42,13 +42,18 @@ def starts_only_node(argv: Sequence[str], environment: Mapping[str, str]) -> boo
     text = " ".join([*(step.line for step in list_steps(argv, directory)), *find_scripts(argv, directory)])
     words = re.findall(r"[\w.-]+", text)
     # With `--permission`, Node may not read the preload.
-    has_obstacle = any(word.endswith((".sh", "-permission")) for word in (*words, *options.split()))
-    if has_obstacle or not {*_OTHER_STARTERS, NODE_OPTIONS}.isdisjoint(words):
+    if any(word.endswith((".sh", "-permission")) for word in (*words, *options.split())):
         return False
-    # A wrapper reads the file once, so its values stay in plaintext too.
+    if not {*_OTHER_STARTERS, NODE_OPTIONS}.isdisjoint(words):
+        return False
+    return not _starts_wrapper(text)
+
+
+def _starts_wrapper(text: str) -> bool:
+    """Whether commands start a program such as dotenvx. It reads the file once, so its values stay in plaintext too."""
     wrappers = [loader for loader in LOADERS.values() if loader.is_wrapper and loader.runtime == NODE]
     programs = [sign for loader in wrappers if not loader.reads_before_preload for sign in loader.signs]
-    return not any(re.search(rf"(?<![\w.-]){program}(?:-cli)? ", text) for program in programs)
+    return any(re.search(rf"(?<![\w.-]){program}(?:-cli)? ", text) for program in programs)
 
 
 def describe_followed(layouts: Mapping[str, DotenvLayout], values: Mapping[str, str]) -> str | None:

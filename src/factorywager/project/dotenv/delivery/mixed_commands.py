@@ -79,7 +79,7 @@ class MixedCommand:
         Raises:
             ConflictError: a step after the tests runs the project's own code.
         """
-        if not names or _is_meant_for_tests(self._argv, self._environment):
+        if _is_meant_for_tests(self._argv, self._environment):
             return
         test = next(filter(_may_run_tests, self._steps), None)
         if test is not None and _has_other_step(self._steps, names[0], self._argv, is_withheld=True):
