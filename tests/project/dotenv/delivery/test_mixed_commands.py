@@ -88,6 +88,16 @@ def test_without_a_loader_the_app_does_not_get_the_values_of_the_tests(shop: Che
         assert shop.deliver(command).variables["MOCK_PAYMENTS"] == "1"
 
 
+@pytest.mark.parametrize("name", ["FIRST", "SECOND"])
+def test_without_a_loader_a_later_shell_script_gets_no_value_of_the_tests(shop: Checkout, name):
+    package = json.dumps({"scripts": {"go": "jest && ./upload.sh"}})
+    shop.add(
+        {".env": "PORT=1", ".env.test": "FIRST=1\nSECOND=2", "package.json": package, "upload.sh": f"echo ${name}"}
+    )
+    with pytest.raises(ConflictError, match="their own FIRST"):
+        shop.deliver("npm run go")
+
+
 @pytest.mark.parametrize("loader", ["shell", "make", "compose"])
 def test_an_app_that_is_started_without_its_script_gets_what_the_tests_also_set(shop: Checkout, loader):
     shop.add({".env": "KEY=dev # reference\nPORT=1", ".env.test": "KEY=test\nPORT=2"}, loader)

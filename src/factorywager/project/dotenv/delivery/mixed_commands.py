@@ -82,7 +82,7 @@ class MixedCommand:
         if _is_meant_for_tests(self._argv, self._environment):
             return
         test = next(filter(_may_run_tests, self._steps), None)
-        if test is not None and _has_other_step(self._steps, names[0], self._argv, is_withheld=True):
+        if test is not None and any(_has_other_step(self._steps, name, self._argv, is_withheld=True) for name in names):
             raise ConflictError(
                 f"the command runs tests, which have their own {join_first(names)}, and other programs, "
                 "which must not get that; one environment cannot have both",
