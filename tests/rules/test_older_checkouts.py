@@ -6,7 +6,7 @@ from .colleagues import NEW, OLD, OTHER, PRODUCTION, start_team
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
-OUT_OF_DATE, SKIPPED, DENIED = 20, 22, 4
+OUT_OF_DATE, SKIPPED, DENIED, CONFLICT = 20, 22, 4, 12
 OLDER = "this checkout is older than one that you have used or fetched; run `git merge "
 RUN = f"run {PRODUCTION} -- printenv API_KEY"
 
@@ -163,6 +163,31 @@ def test_a_branch_from_before_the_team_does_not_deploy_an_old_copy(tmp_path):
     alice.shell("git switch -q --detach main~2")
     require_only_merge_advice(alice.fw("status").unwrapped)
     assert alice.plan("--yes", SKIPPED) == {"API_KEY": "older"}
+
+
+@pytest.mark.parametrize(
+    ("line", "status"),
+    [
+        pytest.param(
+            "rotate API_KEY --store team --driver generated --leaked --yes", CONFLICT, marks=pytest.mark.smoke
+        ),
+        ("team pull API_KEY", SKIPPED),
+        ("store sync --yes", SKIPPED),
+    ],
+)
+def test_the_first_command_after_a_fetch_notices_that_the_checkout_is_older(tmp_path, line, status):
+    alice, bob = start_team(tmp_path, "alice", "bob")
+    bob.fw("team list")
+    bob.fw(f"allow {PRODUCTION}")
+    alice.change(NEW)
+    alice.share()
+    bob.shell("git fetch -q")
+
+    refusal = bob.fw(f"{line} {PRODUCTION}", status=status).unwrapped
+    assert "this checkout is older" in refusal
+    assert bob.shell("git status --porcelain") == ""
+    bob.follow(refusal, "git merge")
+    bob.fw(f"{line} {PRODUCTION}")
 
 
 def test_push_deploys_the_previous_value_after_rotate_undo(tmp_path):
