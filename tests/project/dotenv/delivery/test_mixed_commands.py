@@ -98,6 +98,12 @@ def test_without_a_loader_a_later_shell_script_gets_no_value_of_the_tests(shop: 
         shop.deliver("npm run go")
 
 
+def test_a_later_shell_script_may_use_a_longer_name_than_the_tests_set(shop: Checkout):
+    package = json.dumps({"scripts": {"go": "jest && ./report.sh"}})
+    shop.add({".env": "HOST=h", ".env.test": "PORT=2", "package.json": package, "report.sh": "echo $REPORT_DIR"})
+    assert shop.deliver("npm run go").variables["PORT"] == "2"
+
+
 @pytest.mark.parametrize("loader", ["shell", "make", "compose"])
 def test_an_app_that_is_started_without_its_script_gets_what_the_tests_also_set(shop: Checkout, loader):
     shop.add({".env": "KEY=dev # reference\nPORT=1", ".env.test": "KEY=test\nPORT=2"}, loader)

@@ -1,6 +1,7 @@
 """Stop a command that starts both tests and the app, if one variable would have to have a value for each."""
 
 import os
+import re
 import sys
 from collections.abc import Mapping, Sequence
 from functools import cached_property
@@ -176,7 +177,7 @@ def _may_need(step: Step, name: str) -> bool:
         return False
     scripts = (read_shell_script(os.path.join(step.folder, word)) for word in step.argv[:2])
     if script := next(filter(None, scripts), ""):
-        return name in script or any(map(runs_app, split_line(script, step.folder)))
+        return name in re.findall(r"\w+", script) or any(map(runs_app, split_line(script, step.folder)))
     is_library_module = step.words[1:2] == ["-m"] and "".join(step.words[2:3]).split(".")[0] in sys.stdlib_module_names
     return not is_library_module
 
