@@ -190,6 +190,16 @@ def test_the_first_command_after_a_fetch_notices_that_the_checkout_is_older(tmp_
     bob.fw(f"{line} {PRODUCTION}")
 
 
+def test_a_removal_on_an_unmerged_branch_does_not_stop_a_pull_on_main(tmp_path):
+    alice, bob, _ = start_team(tmp_path, "alice", "bob", "carol")
+    bob.fw("team list")
+    alice.shell("git switch -qc develop")
+    alice.fw("team remove carol")
+    alice.shell("git commit -qam remove && git push -q origin develop")
+    bob.shell("git fetch -q")
+    assert "Pulled 1 change" in bob.fw(f"team pull API_KEY {PRODUCTION}").unwrapped
+
+
 def test_push_deploys_the_previous_value_after_rotate_undo(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.fw(f"rotate API_KEY --driver generated {PRODUCTION}")
