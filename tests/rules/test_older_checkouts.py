@@ -78,6 +78,7 @@ def test_an_older_team_value_does_not_replace_a_newer_copy(tmp_path):
     assert bob.plan("--yes", SKIPPED) == {"API_KEY": "older"}
 
 
+@pytest.mark.smoke
 def test_fw_run_uses_the_winning_value_of_a_team_conflict_even_on_the_losing_branch(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
     alice.change(NEW)

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from factorywager.middleware.audit.format.event import AuditEvent
+    from factorywager.model import Info
     from factorywager.project.dotenv.layout import DotenvLayout
     from factorywager.project.manifest.compiled import Declaration, Manifest
     from factorywager.project.resolver import Resolver
@@ -107,13 +108,13 @@ def _look_up_variable(session: Session, manifest: Manifest, name: str, *, is_off
     outcomes = session.run(resolver.predict_run([name]))
     wipe_outcomes(outcomes)
     outcome = outcomes[name]
-    others = _list_other_locations(session, outcome)
+    info = session.run(resolver.find_info(outcome))
+    others = _list_other_locations(session, outcome, info)
 
     if manifest.dotenvs:
         for line in session.run(find_hidden_values(resolver, [name])):
             session.output.warning(line.warning)
 
-    info = session.run(resolver.find_info(outcome))
     changed = info and (info.modified or info.created)
     return _Lookup(declaration, outcome, others, changed, last_read)
 
@@ -172,8 +173,8 @@ def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:
     return None if file is None else file.format_location(name)
 
 
-def _list_other_locations(session: Session, outcome: ValueOutcome) -> list[LocationExplanation]:
-    """The places besides the one that `run` uses here."""
+def _list_other_locations(session: Session, outcome: ValueOutcome, info: Info | None) -> list[LocationExplanation]:
+    """The places besides the one that `run` uses here, whose entry has this `info`."""
     resolver = current.resolver(session)
     inventory = session.run(take_inventory(resolver, [outcome.name]))
     inventory.close()
@@ -181,6 +182,9 @@ def _list_other_locations(session: Session, outcome: ValueOutcome) -> list[Locat
     others: list[LocationExplanation] = []
     for place in inventory.places:
         if (place.is_selected and place.is_used) or place.description == outcome.source:
+            continue
+        # The inventory compares no values, so it prefers the team's newer entry to an equal copy.
+        if info is not None and place.info == info:
             continue
         folder, profile = place.resolver.project.directory, place.resolver.manifest.profiles[-1]
         states = [
