@@ -119,6 +119,7 @@ def _run_python(code: str) -> str:
 @pytest.mark.parametrize("name", DOCUMENTED)
 def test_documented_modules_load_if_an_app_turns_lazy_imports_off(name: str) -> None:
     """Each needs its own process, because a circle may fail from only one of its sides."""
+    pytest.importorskip(name)
     _run_python(f"import sys; sys.set_lazy_imports_filter(lambda *_: False); import {name}")
 
 

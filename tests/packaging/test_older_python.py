@@ -37,6 +37,7 @@ def load_example(page, containing):
 @pytest.fixture
 def older(tmp_path):
     """The system's Python, with this environment's pip, hatchling, pipx and pre-commit."""
+    pytest.importorskip("hatchling")
     check = f"import sys; assert (3, 11) <= sys.version_info < ({MINIMUM.replace('.', ', ')})"
     if not shutil.which(SYSTEM_PYTHON) or run(SYSTEM_PYTHON, "-c", check).returncode:
         pytest.skip(f"needs an older {SYSTEM_PYTHON}, as Debian 12 has")
