@@ -85,7 +85,9 @@ def assert_fails_for_production(user, status):
 STATUSES = {make_leaver: 4, make_keyless: 3, make_damaged: 14, make_newer: 10, make_foreign: 7, make_deleted: 10}
 
 
-@pytest.mark.parametrize("make", STATUSES)
+@pytest.mark.parametrize(
+    "make", [pytest.param(make, marks=[pytest.mark.smoke] if make is make_damaged else []) for make in STATUSES]
+)
 def test_development_copies_are_not_used_for_production(team, make):
     bob = make(team)
     assert_fails_for_production(bob, STATUSES[make])

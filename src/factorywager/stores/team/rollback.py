@@ -166,6 +166,8 @@ def _list_deciding(files: Mapping[str, _ServiceFiles], refs: Sequence[Ref]) -> S
 
 def _find_version(files: _ServiceFiles, ref: Ref, terms: Terms) -> Flow[BranchVersion | None]:
     own = files.own.current_lines(ref, "")
+    if not own and files.own.damaged:  # the checkout's value may be on such a line, which reading it reports
+        return None
     branch, newest = _select_branch(files, ref, own)
     if branch is None:
         return None
